@@ -38,6 +38,7 @@ export function isFinal(error) {
 }
 
 // Returns the JSON object in an answer, which must have these members. Otherwise throws its error.
+// `answer` has status, headers and text().
 export async function objectOf(node, answer, ...members) {
   const text = await answer.text();
   const found = answer.status === 200 && objectIn(text, members);
@@ -67,6 +68,7 @@ export function errorOf(node, status, text) {
   const detail = problem?.detail ?? `${node}: unexpected answer with status ${status}: ${words}`;
   const error = new TroupeError(detail, kindOf(status, problem), { status });
   if (problem) problems.set(error, problem);
+  if (problem?.reason) error.reason = problem.reason;
   return error;
 }
 

@@ -3,14 +3,24 @@
 // modules/public_port/socket/README.md describes the messages. All times are in milliseconds.
 import { TroupeError, errorOf, isFinal } from "./answers.js";
 import { randomKey } from "./refs.js";
+import { askForToken, isExpired, tokenWait } from "./tokens.js";
 
 const askAfter = { waiting: 200, idle: 2_000 }; // So long a silence is followed by a ping.
-// How long a node may take. Each failure doubles these, because the network may be slow.
-const patience = { waiting: 500, idle: 1_000, opening: 1_000, doublings: 5 };
+// How long a node may take to answer. Each failure doubles these, because the network may be slow.
+const patience = { waiting: 500, idle: 1_000, hello: 1_000, doublings: 5 };
+// While a long message is under way, a slow line needs more: for a TLS record, or a lost packet.
+const slack = { freeBytes: 1_024, bytesPerMs: 8, most: 2_000 };
+// How long a connection may take to open, in the first `tries`. Then the time doubles.
+const opening = { usual: 1_000, tries: 4 };
+// The same at a URL that has just become silent. It may be that of a load balancer, which sends
+// some of the attempts to the frozen node again. They must be given up quickly, because a browser
+// opens only one WebSocket to a host at a time.
+const reopening = { least: 100, roundTrips: 4, tries: 6 };
+const pingEvery = 5_000; // Also while messages come, because the node's pings wait behind them (S4).
+const transferLasts = 5_000; // After its last sign, a slow transfer counts as under way for so long.
 const steadyAfter = 10_000; // A connection that has lasted so long makes up for earlier failures.
 const toldToWait = 1_500; // A node that is not reading says so every second.
 const pause = { first: 50, longest: 3_000 };
-const tokenWait = 30_000; // For the token function to return, or to stop returning refused tokens.
 const longestTimer = 2 ** 31 - 1;
 const abandoned = 4000; // Unlike the close code 1000, it does not say that the user has left.
 
@@ -29,17 +39,25 @@ export class Connection {
   #token; // Undefined if the token function has to be asked.
   #refusals = 0; // Of tokens, in a row.
   #refusedSince;
+  #hasWarned = false;
   #failures = 0;
   #silences = 0;
-  #roundTrip = 0;
+  #silentNode; // Its URL, until the next welcome.
+  #silentOpenings = 0;
+  #roundTrip = 0; // Of late, if it was long.
+  #bestRoundTrip = 0;
   #openedAt;
   #heardAt;
-  #askedAt; // Undefined unless a ping or the hello is unanswered.
+  #askedAt; // Undefined unless the node has been silent since a ping or the hello.
+  #pingedAt;
+  #pings = 0; // Unanswered.
+  #parts; // Of the long message that is arriving, or undefined.
+  #transferredAt = -Infinity;
   #excusedUntil = 0;
   #timer;
   #renewal;
 
-  // `owner` has isWaiting(), onOpen(), onMessage(message) and onEnd(error).
+  // `owner` has waitingBytes(), makeClient(), onOpen(), onMessage(message) and onEnd(error).
   constructor(nodes, options, owner) {
     this.#nodes = [nodes].flat().map(urlOf);
     if (this.#nodes.length === 0) throw new TypeError("expected the URL of at least one node");
@@ -56,8 +74,17 @@ export class Connection {
     return this.state === "open" ? this.#nodes[this.#index] : undefined;
   }
 
+  // Says whether a long message is under way, behind which an answer may be waiting.
+  get isTransferring() {
+    return this.state === "open" && performance.now() - this.#transferredAt < transferLasts;
+  }
+
   send(text) {
-    if (this.#socket?.readyState === 1) this.#socket.send(text);
+    if (this.#socket?.readyState !== 1) return;
+    // The node counts the age of a request from the ping before it.
+    const isLong = text.length > slack.freeBytes && this.state === "open";
+    if (isLong && performance.now() - this.#pingedAt > 1_000) this.#ping();
+    this.#socket.send(text);
   }
 
   // Must be called when the owner begins to wait.
@@ -67,7 +94,20 @@ export class Connection {
 
   // A node takes messages in their order, so all later requests have the new token.
   async renew() {
-    this.#use(await this.#askForToken());
+    const session = this.#session;
+    const token = await this.#askForToken();
+    if (session === this.#session) this.#use(token);
+  }
+
+  // Begins a new session on a new connection, because the token may be that of another user.
+  setToken(token) {
+    this.#drop(1000);
+    this.#options.token = token;
+    this.#session = randomKey();
+    this.#token = this.welcome = undefined;
+    this.#refusals = 0;
+    this.#after(0, () => this.#connect());
+    this.#setState("connecting");
   }
 
   close(error) {
@@ -78,13 +118,18 @@ export class Connection {
   }
 
   async #connect() {
+    const session = this.#session;
+    const isNeedless = () => this.state === "closed" || session !== this.#session;
     try {
       const token = this.#token ?? (await this.#askForToken());
+      if (isNeedless()) return;
       this.#token ??= token; // renew() may have been faster.
     } catch (cause) {
-      return this.#retry(lost(`the token function failed: ${cause?.message}`, cause));
+      if (isNeedless()) return;
+      // Such as a wrong password, with which the function has tried to sign in.
+      if (cause instanceof TroupeError && isFinal(cause)) return this.close(cause);
+      return this.#retryForToken(lost(`the token function failed: ${cause?.message}`, cause));
     }
-    if (this.state === "closed") return;
     const node = this.#nodes[this.#index];
     let cause;
     try {
@@ -101,18 +146,8 @@ export class Connection {
     this.#watch();
   }
 
-  async #askForToken() {
-    const { token } = this.#options;
-    if (typeof token !== "function") return token ?? "";
-    let timer;
-    const late = new Promise((_, reject) => {
-      timer = setTimeout(() => reject(new Error("it has not returned in time")), tokenWait);
-    });
-    try {
-      return (await Promise.race([token(), late])) ?? "";
-    } finally {
-      clearTimeout(timer);
-    }
+  #askForToken() {
+    return askForToken(this.#options.token, this.#owner.makeClient);
   }
 
   #use(token) {
@@ -121,15 +156,33 @@ export class Connection {
   }
 
   #sayHello() {
-    this.#askedAt = performance.now();
+    this.#askedAt = this.#pingedAt = performance.now();
     const hello = { token: this.#token, session: this.#session, connection: ++this.#number };
-    this.send(JSON.stringify({ type: "hello", ...hello }));
+    this.send(JSON.stringify({ type: "hello", ...hello, parts: true, clock: clock() }));
+  }
+
+  #ping() {
+    this.#pingedAt = performance.now();
+    ++this.#pings;
+    this.send(JSON.stringify({ type: "ping", clock: clock() }));
+  }
+
+  // Returns the message, or { type: "part" } if it is not complete yet (S10).
+  #assemble(text) {
+    if (text[0] === "+") {
+      (this.#parts ??= []).push(text.slice(1));
+      return { type: "part" };
+    }
+    const whole = text === "." ? this.#parts?.join("") : text;
+    this.#parts = undefined;
+    return parse(whole);
   }
 
   #receive(text) {
-    const message = parse(text);
+    const message = this.#assemble(text);
     if (!message?.type) return this.#retry(lost("the server does not speak troupe's protocol"));
     this.#heardAt = performance.now();
+    if (message.type === "part" || message.type === "wait") this.#transferredAt = this.#heardAt;
     if (message.type === "wait") return void (this.#excusedUntil = this.#heardAt + toldToWait);
     const asked = this.#askedAt;
     this.#askedAt = undefined;
@@ -139,11 +192,19 @@ export class Connection {
       if (message.id === undefined) return this.#onRefused(message.error);
     }
     if (message.type === "welcome") this.#onWelcome(message);
-    else if (message.type !== "pong") this.#owner.onMessage(message);
-    if (asked === undefined || this.state !== "open") return;
+    else if (message.type === "pong") this.#onPong();
+    else if (message.type !== "part") this.#owner.onMessage(message);
+    if (this.state !== "open") return;
+    if (this.#heardAt - this.#pingedAt > pingEvery) this.#ping();
+    if (asked === undefined) return;
     // Clients that leave a node which is only busy make it busier.
     this.#roundTrip = Math.max(Math.min(this.#heardAt - asked, 2_000), this.#roundTrip / 2);
     this.#watch();
+  }
+
+  #onPong() {
+    if (--this.#pings > 0) return;
+    this.#bestRoundTrip = Math.min(this.#bestRoundTrip, this.#heardAt - this.#pingedAt);
   }
 
   #onWelcome(welcome) {
@@ -157,18 +218,34 @@ export class Connection {
     this.#renewBefore(performance.now() + 1_000 * (welcome.expires ?? Infinity));
     if (this.state === "open") return;
     this.#openedAt = performance.now();
-    this.#excusedUntil = 0;
+    this.#bestRoundTrip = this.#openedAt - this.#pingedAt;
+    this.#excusedUntil = this.#silentOpenings = 0;
+    this.#silentNode = undefined;
     this.#setState("open");
     this.#owner.onOpen();
   }
 
   #onRefused(error) {
-    const renews = error.status === 401 && typeof this.#options.token === "function";
-    if (renews) this.#token = undefined;
-    if (renews && this.#refusals++ === 0) this.#refusedSince = performance.now();
+    // If no token has ever worked, a wrong one is a mistake that the developer must see at once.
+    const mayPass = error.status === 401 && (this.welcome !== undefined || isExpired(error));
+    if (!mayPass || typeof this.#options.token !== "function") {
+      return isFinal(error) ? this.close(error) : this.#retry(error);
+    }
+    this.#token = undefined;
+    if (this.#refusals++ === 0) this.#refusedSince = performance.now();
     const hopeless = this.#refusals > 3 && performance.now() - this.#refusedSince > tokenWait;
-    if (renews ? hopeless : isFinal(error)) this.close(error);
-    else this.#retry(error);
+    if (hopeless) this.close(error);
+    else if (this.#refusals === 1) this.#retry(error);
+    else this.#retryForToken(error);
+  }
+
+  // Calls only wait meanwhile, so somebody has to say why.
+  #retryForToken(error) {
+    if (!this.welcome && !this.#options.onState && !this.#hasWarned) {
+      console.warn(`troupe: ${error.message}; the client keeps trying`);
+      this.#hasWarned = true;
+    }
+    this.#retry(error);
   }
 
   // If no new token comes in time, the node ends the connection, and #connect() reports why.
@@ -191,35 +268,64 @@ export class Connection {
     if (this.#askedAt === undefined) {
       if (now - this.#openedAt > steadyAfter) this.#silences = 0;
       const { heartbeat = askAfter.idle } = this.#options;
-      const due = this.#heardAt + (this.#owner.isWaiting() ? askAfter.waiting : heartbeat);
+      const due = this.#heardAt + (this.#owner.waitingBytes() > 0 ? askAfter.waiting : heartbeat);
       if (now < due) return this.#after(due - now, () => this.#watch());
       this.#askedAt = now;
-      this.send('{"type":"ping"}');
+      this.#ping();
     }
-    const whenOpen = this.#owner.isWaiting() ? patience.waiting : patience.idle;
-    const usual = this.state === "open" ? whenOpen : patience.opening;
-    const wait = usual * 2 ** Math.min(this.#silences, patience.doublings) + 2 * this.#roundTrip;
-    const due = Math.max(this.#askedAt + wait, this.#excusedUntil);
+    const isOpening = this.#socket?.readyState === 0;
+    const wait = isOpening ? this.#timeToOpen() : this.#timeToAnswer();
+    const due = Math.max(this.#askedAt + wait, this.#excusedUntil + this.#slack());
     if (now < due) return this.#after(due - now, () => this.#watch());
     // This program may have been too busy to read the answer.
     if (!lastChance) return this.#after(20 + Math.min(now - due, wait), () => this.#watch(true));
-    ++this.#silences;
-    this.#retry(lost(`no answer from ${this.#nodes[this.#index]} within ${Math.round(wait)} ms`));
+    const node = this.#nodes[this.#index];
+    if (isOpening) {
+      ++this.#silentOpenings;
+    } else {
+      ++this.#silences;
+      this.#silentNode = node;
+    }
+    this.#moveOn(lost(`no answer from ${node} within ${Math.round(wait)} ms`), 0);
+  }
+
+  #timeToOpen() {
+    const isSuspect = this.#silentNode === this.#nodes[this.#index];
+    if (isSuspect && this.#silentOpenings < reopening.tries) {
+      return reopening.least + reopening.roundTrips * this.#bestRoundTrip;
+    }
+    const doublings = this.#silentOpenings - (isSuspect ? reopening.tries : opening.tries - 1);
+    return opening.usual * 2 ** Math.min(Math.max(doublings, 0), patience.doublings);
+  }
+
+  #timeToAnswer() {
+    const whenOpen = this.#owner.waitingBytes() > 0 ? patience.waiting : patience.idle;
+    const usual = this.state === "open" ? whenOpen : patience.hello;
+    const doublings = Math.min(this.#silences, patience.doublings);
+    return usual * 2 ** doublings + 2 * this.#roundTrip + this.#slack();
+  }
+
+  #slack() {
+    if (this.state !== "open") return 0;
+    const bytes = this.#parts ? Infinity : this.#owner.waitingBytes() - slack.freeBytes;
+    return Math.min(Math.max(bytes, 0) / slack.bytesPerMs, slack.most);
   }
 
   #retry(error) {
+    if (this.state === "open" && performance.now() - this.#openedAt > 1_000) this.#failures = 0;
+    // One URL may be that of a load balancer, whose next choice is better.
+    const rounds = Math.floor(this.#failures++ / Math.max(this.#nodes.length, 3));
+    this.#moveOn(error, Math.min(pause.first * 2 ** rounds, pause.longest) * Math.random());
+  }
+
+  #moveOn(error, delay) {
     if (this.state === "closed") return;
-    const wasOpen = this.state === "open";
-    if (wasOpen && performance.now() - this.#openedAt > 1_000) this.#failures = 0;
     this.#drop(abandoned);
     // The clients of a dead node spread over all others.
     const { length } = this.#nodes;
-    const step = wasOpen ? 1 + Math.floor(Math.random() * (length - 1)) : 1;
+    const step = this.state === "open" ? 1 + Math.floor(Math.random() * (length - 1)) : 1;
     this.#index = (this.#index + step) % length;
-    // One URL may be that of a load balancer, whose next choice is better.
-    const rounds = Math.floor(this.#failures++ / Math.max(length, 3));
-    const delay = Math.min(pause.first * 2 ** rounds, pause.longest);
-    this.#after(delay * Math.random(), () => this.#connect());
+    this.#after(delay, () => this.#connect());
     this.#setState("connecting", error);
   }
 
@@ -227,7 +333,8 @@ export class Connection {
     clearTimeout(this.#timer);
     clearTimeout(this.#renewal);
     const socket = this.#socket;
-    this.#socket = this.#askedAt = undefined;
+    this.#socket = this.#askedAt = this.#parts = undefined;
+    this.#pings = this.#excusedUntil = 0;
     if (socket === undefined) return;
     socket.onopen = socket.onmessage = socket.onclose = socket.onerror = () => {};
     if (code === abandoned && socket.terminate) socket.terminate();
@@ -251,6 +358,10 @@ function urlOf(node) {
     throw new TypeError(`node "${node}": expected a URL such as wss://example.com`);
   }
   return `${node.replace(/^http/, "ws").replace(/([^/])(\/socket)?\/*$/, "$1")}/socket`;
+}
+
+function clock() {
+  return Math.floor(performance.now()) + 1; // Nodes expect a number above 0.
 }
 
 function parse(text) {

@@ -18,18 +18,35 @@ export class Client {
     name: string,
     options?: TopicOptions,
   ): Topic<Known<Topics, T>, Known<TopicMessages, T>>;
+
+  /** Replaces the option `token` for all later calls, for example after the user has signed in. */
+  setToken(token: Token): void;
+  /** Asks the `token` function now, for new claims. */
+  renew(): Promise<void>;
 }
+
+/**
+ * Says who calls. Nothing, or `""`, stands for an anonymous user.
+ *
+ * The client keeps what a function returns, and asks again shortly before the token expires, or if a
+ * node refuses it. All its tokens must be of one user. It can sign in through `anonymous`, which
+ * calls the same cluster without a token.
+ */
+export type Token =
+  | string
+  | undefined
+  | ((anonymous: Pick<Client, "actor">) => string | undefined | Promise<string | undefined>);
 
 export interface ClientOptions {
   /**
-   * How long a call may take, in milliseconds, up to five minutes. The default is the deadline in
-   * the schema, but at most 30 seconds.
+   * How long a call may take, in milliseconds, up to five minutes. By default, its answer must begin
+   * within the deadline in the schema, but at most 30 seconds, and may then take as long as the line
+   * needs.
    */
   timeout?: number;
   /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */
   failFast?: boolean;
-  /** The token by which the permissions of the cluster know the caller. */
-  token?: string;
+  token?: Token;
   /** Replaces the global `fetch`, for example to use certificates (`troupe-client/node`). */
   fetch?: typeof fetch;
 }
@@ -71,6 +88,8 @@ export class TroupeError extends Error {
   readonly kind: "failed" | "refused" | "unimplemented" | "overloaded" | "disconnected";
   /** The HTTP status of the answer, or undefined if no node has answered. */
   readonly status?: number;
+  /** Why a public port has refused, such as `"origin"` or `"expired-token"`. */
+  readonly reason?: string;
 }
 
 /** The method has failed with an error that its schema declares. */
@@ -108,22 +127,22 @@ export type Topic<Messages, Received = Messages> = AsyncIterable<Message<Receive
   [M in keyof Messages]: Method<Messages[M], { number: number }>;
 };
 
-/** `missed` says how many messages the topic had already deleted when the client asked for them. */
+/**
+ * `missed` says how many messages the topic had already deleted when the client asked for them. With
+ * `error`, it stands for one message that has an integer beyond 2^53 in a field for a `number`.
+ */
 export type Message<Messages> = {
   /** Who has published it through the public port: `""` for an anonymous user. Missing if the service has. */
   user?: string;
 } & (
   | { [M in keyof Messages]: { id: string; method: M; params: Messages[M] } }[keyof Messages]
-  | { id: string; method: "missed"; params: { count: number } }
+  | { id: string; method: "missed"; params: { count: number }; error?: RangeError }
 );
 
 /** An actor in results. `T` is its interface. */
 export type Ref<T> = T extends keyof Actors ? Actors[T] : AnyActor;
 /** An actor in parameters: the actor itself, or its type and key, such as `"Account/alice"`. */
 export type RefParam<T> = (T extends keyof Actors ? Actors[T] : Actor) | string;
-
-/** A 64-bit integer. It is a `bigint` if it is above 2^53, because a `number` would be rounded. */
-export type Integer = number | bigint;
 
 /** A length of time. In parameters, you can also write a string, such as `"90s"` or `"1h30m"`. */
 export class Duration {
@@ -197,6 +216,12 @@ export class SocketClient {
   /** Asks the `token` function now, for new claims. Once it resolves, requests use that token. */
   renew(): Promise<void>;
 
+  /**
+   * Goes on as another user, for example after signing in. Calls that are still unanswered fail.
+   * Subscriptions and presences go on, as far as the rules allow them to the new user.
+   */
+  setToken(token: Token): void;
+
   readonly state: SocketState;
   /** The name by which the cluster knows the caller, once the client was open. */
   readonly user?: string;
@@ -211,11 +236,14 @@ export type SocketState = "connecting" | "open" | "closed";
 
 export interface SocketOptions {
   /**
-   * A function is asked again shortly before its token expires, and if a node refuses it. After 30
-   * seconds of refusals, the client closes.
+   * If a node refuses the first token for another reason than its age, the client closes at once.
+   * Otherwise it asks a function for new tokens for 30 seconds before it closes.
    */
-  token?: string | (() => string | Promise<string>);
-  /** How long a call may take, in milliseconds, through all connections. The default is 30,000. */
+  token?: Token;
+  /**
+   * How long a call may take, in milliseconds, through all connections. By default, it has 30
+   * seconds, and more while a long message is still under way.
+   */
   timeout?: number;
   /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */
   failFast?: boolean;

@@ -5,6 +5,7 @@ import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js
 import { Refs, countdown, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
 import { toJson } from "./schema.js";
 import { Copier } from "./silence.js";
+import { TokenCache, claimsOf, isExpired } from "./tokens.js";
 
 // All times are in milliseconds.
 const answerDelay = 500; // How long after the time limit a node's answer may arrive.
@@ -15,7 +16,8 @@ const longestWait = 60_000;
 // So is a request whose node, asked after `silence`, does not say in time that it is ready.
 // After a node has failed to, the next gets longer for a while: the network may be slow.
 const silence = { first: 200, longest: 1_000 };
-const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000 };
+// It also gets longer while this client's own large requests or answers may fill the line.
+const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000, fullLine: 4_000 };
 const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
@@ -29,6 +31,9 @@ export class Client {
   #current = 0; // The index of the node that gets the next request.
   #options;
   #copier;
+  #tokens;
+  #downloads = 0; // Answers that have begun to arrive.
+  #isPublic = false; // The nodes' URLs lead to public ports.
   #refs = new Refs(this.#call.bind(this), this.#fetchSchema.bind(this));
   #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
   #left = new Set(); // The clusters that the client has taken to have ended.
@@ -45,6 +50,16 @@ export class Client {
     if (this.#nodes.length === 0) throw new TypeError("expected the URL of at least one node");
     this.#options = options;
     this.#copier = new Copier((url, init) => (options.fetch ?? fetch)(url, init));
+    this.setToken(options.token);
+  }
+
+  setToken(token) {
+    this.#tokens = this.#cacheFor(token);
+  }
+
+  async renew() {
+    this.#tokens.forget();
+    await this.#tokens.get();
   }
 
   actor(type, key) {
@@ -56,8 +71,19 @@ export class Client {
     return this.#refs.topic(path, () => this.#messages(path, after, signal));
   }
 
+  #cacheFor(token) {
+    return new TokenCache(token, () => new Client(this.#nodes, { ...this.#options, token: "" }));
+  }
+
+  #limitsOf(options) {
+    const { timeout, signal, failFast } = { ...this.#options, ...options };
+    const end = performance.now() + Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
+    const tokens = options.token === undefined ? this.#tokens : this.#cacheFor(options.token);
+    return { end, timeout, tokens, signal, failFast };
+  }
+
   async #call(path, params = {}, options = {}) {
-    const limits = limitsOf({ ...this.#options, ...options });
+    const limits = this.#limitsOf(options);
     // A later retry might find that the cluster has forgotten its key.
     const left = countdown(limits.end - performance.now());
     limits.mayRetry = () => left() > 0;
@@ -68,23 +94,27 @@ export class Client {
     const request = { method: "POST", headers, body: toJson(params) };
     // The schema comes first, so that the results of every call that takes effect can be read.
     const wait = limits.end - performance.now() + answerDelay;
-    await within(wait, limits.signal, "the cluster", this.#refs.loadSchema());
+    const schema = await within(wait, limits.signal, "the cluster", this.#refs.loadSchema());
+    await this.#refs.checkParams(path, request.body);
+    limits.ofSchema = schema.deadlineOf(path);
     return this.#refs.resultsOf(path, this.#send(path, request, limits, objectOf));
   }
 
   #fetchSchema() {
-    const { signal, ...limits } = limitsOf(this.#options);
+    const { signal, ...limits } = this.#limitsOf({});
     const read = (node, answer) => objectOf(node, answer, "paths", "components");
     return this.#send("openapi.json", {}, limits, read);
   }
 
   async *#messages(path, after, signal) {
-    const limits = limitsOf({ ...this.#options, signal, failFast: false });
+    const limits = this.#limitsOf({ signal, failFast: false });
     for (;;) {
+      limits.tokens = this.#tokens;
       const headers = { Accept: "text/event-stream", ...(after && { "Last-Event-ID": after }) };
       const reader = await this.#send(path, { headers }, limits, streamOf);
       try {
         for await (const { id = after, event, data, user } of eventsOf(reader, signal)) {
+          if (event === "troupe-end") break; // The next request renews the token, or says why not.
           after = id;
           if (data === undefined) continue;
           yield this.#refs.messageOf(path, id, event, JSON.parse(data), user && JSON.parse(user));
@@ -101,11 +131,49 @@ export class Client {
   // Sends a request to one node after the other, until a node has answered it. Returns what `read`
   // returns for the answer.
   async #send(path, request, limits, read) {
-    const { end, timeout, token, signal, failFast, mayRetry = () => true } = limits;
+    const { end, tokens, signal } = limits;
+    const history = { sent: 0 };
+    for (let refusals = 0, before; ; ) {
+      const wait = Math.min(Math.max(end - performance.now(), 1), longestWait);
+      let token;
+      try {
+        token = await within(wait, signal, "the token function", tokens.get());
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (history.mayHaveRun) throw mayHaveRun(error);
+        // The reader of a topic outlasts a lost network, in which the function may fail, too.
+        if (end < Infinity || (error instanceof TroupeError && isFinal(error))) throw error;
+        await pause(1_000, signal);
+        continue;
+      }
+      // At a public port, an idempotency key belongs to the user. Elsewhere it may belong to the
+      // token, and the call would run again.
+      const isSameCaller = this.#isPublic && claimsOf(token).sub === claimsOf(before?.token).sub;
+      if (history.mayHaveRun && !isSameCaller) throw mayHaveRun(before.error);
+      try {
+        return await this.#sendAs(token, path, request, limits, read, history);
+      } catch (error) {
+        if (error.status !== 401 || !problems.has(error)) throw error;
+        tokens.onRefused(token);
+        const delay = refusals === 0 ? 0 : Math.min(100 * 2 ** refusals, 3_000);
+        const mayPass = tokens.canRenew && (refusals === 0 || isExpired(error));
+        if (!mayPass || performance.now() + delay > end || limits.mayRetry?.() === false) {
+          throw history.mayHaveRun ? mayHaveRun(error) : error;
+        }
+        ++refusals;
+        before = { token, error };
+        await pause(delay, signal);
+      }
+    }
+  }
+
+  // Does that with one token. `history` says what has become of the request's earlier attempts.
+  async #sendAs(token, path, request, limits, read, history) {
+    const { end, timeout, signal, failFast, ofSchema, mayRetry = () => true } = limits;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
+    if (failFast) headers["Troupe-Fail-Fast"] = "true";
     const start = performance.now();
     let refused = false;
-    let sent = 0;
     let lastError;
     for (let delay = 25, tries = 1; ; delay = Math.min(2 * delay, 1_000), ++tries) {
       if (this.#cluster === undefined || this.#doubted !== undefined) {
@@ -128,30 +196,43 @@ export class Client {
       const left = () => Math.min(Math.max(end - performance.now(), 1), longestNodeTimeout);
       const wait = Math.min(Math.max(now - start, shortestWait), longestWait);
       headers["Troupe-Cluster"] = this.#cluster;
+      let copies = 0;
       const init = () => {
-        // With this header, an overloaded node keeps a place in its queue for the call.
-        if (!failFast && (timeout !== undefined || refused)) {
-          headers["Request-Timeout"] = `${left() / 1_000}`;
+        if (++copies > 1) history.mayHaveRun ||= request.method === "POST";
+        // With this header, an overloaded node keeps a place in its queue for the call, unless that
+        // is to fail fast. No node runs it after this time.
+        if (failFast || timeout !== undefined || refused) {
+          const most = (timeout === undefined && !refused && ofSchema) || Infinity;
+          headers["Request-Timeout"] = (Math.min(left(), most) / 1_000).toFixed(3);
         }
         return { ...request, headers, redirect: "manual" };
       };
       const connection = new AbortController();
-      const ask = async () => {
-        const answer = await this.#copier.fetch(node, path, init, connection.signal, mayRetry);
-        const result = await within(wait, connection.signal, node, read(node, answer));
-        this.#members.add(node);
-        return result;
-      };
       const answered = new AbortController();
       try {
         const watch = this.#nodes.length > 1 ? [this.#watch(node, answered.signal)] : [];
-        return await within(left() + answerDelay, signal, node, Promise.race([ask(), ...watch]));
+        const asked = this.#copier.fetch(node, path, init, connection.signal, mayRetry);
+        const answer = await within(
+          left() + answerDelay,
+          signal,
+          node,
+          Promise.race([asked, ...watch]),
+        );
+        answered.abort();
+        // An answer may take as long as the line needs, unless the program has chosen a limit.
+        const until = timeout === undefined ? Infinity : end + answerDelay;
+        const text = () => this.#textOf(node, answer, wait, until, signal);
+        const { status, headers: got } = answer;
+        const result = await read(node, { status, headers: got, body: answer.body, text });
+        this.#members.add(node);
+        return result;
       } catch (cause) {
         connection.abort();
         signal?.throwIfAborted();
         const error = cause instanceof TroupeError ? cause : lostConnection(node, cause);
         // A proxy that refuses now does not know what became of the earlier attempts.
-        if (++sent > 1 && isFinal(error) && !problems.has(error)) error.kind = "disconnected";
+        if (++history.sent > 1 && isFinal(error) && !problems.has(error)) error.kind = "disconnected";
+        history.mayHaveRun ||= !isFinal(error) && request.method === "POST";
         // Without `timeout`, a node's status 504 means that the deadline in the schema has passed.
         const late = error.status === 504 && error.kind === "overloaded" && timeout === undefined;
         refused ||= error.kind === "overloaded";
@@ -169,12 +250,33 @@ export class Client {
     }
   }
 
+  // Reads the body of an answer. Rejects after `silence`, or at the time `end`.
+  async #textOf(node, { body }, silence, end, signal) {
+    const reader = body?.getReader();
+    const decoder = new TextDecoder();
+    let text = "";
+    ++this.#downloads;
+    try {
+      while (reader) {
+        const wait = Math.min(silence, end - performance.now());
+        const { done, value } = await within(wait, signal, node, reader.read());
+        if (done) break;
+        text += decoder.decode(value, { stream: true });
+      }
+      return text;
+    } finally {
+      --this.#downloads;
+    }
+  }
+
   // Rejects if a node that does not answer is not just waiting for a slow method.
   async #watch(node, signal) {
     const { fetch = globalThis.fetch } = this.#options;
     for (let delay = silence.first; ; delay = Math.min(2 * delay, silence.longest)) {
       await pause(delay, signal);
-      const wait = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
+      const usual = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
+      const isFull = this.#downloads > 0 || this.#copier.hasLargeRequests;
+      const wait = isFull ? readyWait.fullLine : usual;
       const asked = within(wait, signal, node, fetch(`${node}/ready`, { signal }));
       const ready = await asked.catch((error) => {
         if (!signal.aborted) this.#slowUntil = performance.now() + readyWait.slowFor;
@@ -245,6 +347,7 @@ export class Client {
         this.#left.add(this.#cluster);
       }
       this.#cluster = chosen[0].cluster;
+      this.#isPublic = chosen[0].public === true;
       this.#members = new Set(this.#nodes.filter((node) => chosen.some((a) => knows(a, node))));
     }
     if (this.#doubted !== undefined || failed.has(this.#nodes[this.#current])) {
@@ -254,9 +357,9 @@ export class Client {
   }
 }
 
-function limitsOf({ timeout, token, signal, failFast }) {
-  const end = performance.now() + Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
-  return { end, timeout, token, signal, failFast };
+function mayHaveRun(cause) {
+  const text = `the call may have run; then: ${cause.message}`;
+  return new TroupeError(text, "disconnected", { cause });
 }
 
 function lostConnection(node, cause) {

@@ -1,6 +1,6 @@
 // Refs: the actors and topics of one client, and their values, whether by HTTP or by WebSocket.
 import { declaredError, problems } from "./answers.js";
-import { Schema } from "./schema.js";
+import { IntegerRangeError, Schema, mayHaveHugeInteger } from "./schema.js";
 
 // In milliseconds.
 export const defaultTimeout = 30_000;
@@ -36,6 +36,13 @@ export class Refs {
     return this.#schema;
   }
 
+  // Returns a promise that rejects if the parameters have an integer that is too large for its
+  // field. Returns nothing if the JSON shows that they have none.
+  checkParams(path, json) {
+    if (!mayHaveHugeInteger(json)) return undefined;
+    return this.loadSchema().then((schema) => schema.check(path, JSON.parse(json)));
+  }
+
   // `answer` is the promise of a call's JSON.
   async resultsOf(path, answer) {
     const results = await answer.catch(async (failed) => {
@@ -48,8 +55,14 @@ export class Refs {
   }
 
   async messageOf(path, id, method, json, user) {
-    const params = await this.#read("params", `${path}/${method}`, json);
-    return { id, method, params, ...(user !== undefined && { user }) };
+    try {
+      const params = await this.#read("params", `${path}/${method}`, json);
+      return { id, method, params, ...(user !== undefined && { user }) };
+    } catch (error) {
+      if (!(error instanceof IntegerRangeError)) throw error;
+      // Otherwise one publisher could end the loops of all readers.
+      return { id, method: "missed", params: { count: 1 }, error };
+    }
   }
 
   // `key` is written as in URLs, because the key of an actor may have bytes that are not text.

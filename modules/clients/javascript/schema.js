@@ -4,7 +4,14 @@
 import { Duration } from "./duration.js";
 
 const latestTime = 8.64e15; // The highest value of a Date. It and its negative stand for infinity.
-const exactMost = 2n ** 53n; // Larger integers stay a BigInt.
+const exactMost = 2n ** 53n; // A number would round larger integers.
+export const longIntegers = new Set(["Int64", "UInt64"]); // The names of their components.
+
+export class IntegerRangeError extends RangeError {}
+
+export function mayHaveHugeInteger(json) {
+  return /[^.\d]\d{16}|\de\+/.test(json);
+}
 
 // Returns the parameters of a call as JSON. Nodes check them.
 export function toJson(params) {
@@ -47,6 +54,8 @@ export class Schema {
   #components;
   #actorAt;
   #complete;
+  #part; // What is being read, for errors.
+  #path;
 
   // `actorAt` returns the actor with a type and a key. The key is written as in URLs.
   constructor(document, actorAt) {
@@ -61,7 +70,7 @@ export class Schema {
   // "actors/Counter/visits/add". `complete` is false if the schema does not know the method or a
   // field.
   read(part, path, json) {
-    this.#complete = true;
+    [this.#complete, this.#part, this.#path] = [true, part, path];
     const method = this.#methods.get(nameOf(path));
     const body = part === "params" ? method?.requestBody : method?.responses[200];
     const schema = part.error
@@ -71,45 +80,78 @@ export class Schema {
     return { value, complete: this.#complete };
   }
 
-  #convert(schema, value) {
+  // Throws if a parameter has an integer that is too large. Nodes find all other mistakes.
+  check(path, json) {
+    try {
+      this.read("params", path, json);
+    } catch (error) {
+      if (error instanceof IntegerRangeError) throw error;
+    }
+  }
+
+  // Returns the time limit that the schema gives a method, in milliseconds, if it is known.
+  deadlineOf(path) {
+    const parameters = this.#methods.get(nameOf(path))?.parameters;
+    const seconds = parameters?.find(({ name }) => name === "Request-Timeout")?.schema.default;
+    return seconds && 1_000 * seconds;
+  }
+
+  // `field` is the name of the field that has the value.
+  #convert(schema, value, field) {
     if (schema === undefined) {
       this.#complete = false;
       return value;
     }
-    if (schema.$ref) return this.#convert(this.#components[schema.$ref.split("/").pop()], value);
+    if (value === null) return value;
+    const component = schema.$ref?.split("/").pop();
+    if (longIntegers.has(component)) return this.#integer(value, schema["x-troupe-bigint"], field);
+    if (component) return this.#convert(this.#components[component], value, field);
     // At most one of the alternatives changes the value.
     if (schema.anyOf)
-      return schema.anyOf.reduce((result, one) => this.#convert(one, result), value);
+      return schema.anyOf.reduce((result, one) => this.#convert(one, result, field), value);
     if (schema.items && Array.isArray(value)) {
-      const items = value.map((item) => this.#convert(schema.items, item));
+      const items = value.map((item) => this.#convert(schema.items, item, field));
       return schema.uniqueItems ? new Set(items) : items;
     }
     const keys = schema["x-troupe-keys"];
-    if (keys && value !== null) {
+    if (keys) {
       return new Map(
         Object.entries(value).map(([name, item]) => [
-          this.#convert(keys, keyNamed(keys, name)),
-          this.#convert(schema.additionalProperties, item),
+          this.#convert(keys, keyNamed(keys, name), field),
+          this.#convert(schema.additionalProperties, item, field),
         ]),
       );
     }
-    if (schema.properties && value !== null) {
+    if (schema.properties) {
       const fields = new Map(Object.entries(schema.properties));
       return Object.fromEntries(
-        Object.entries(value).map(([name, field]) => [
+        Object.entries(value).map(([name, item]) => [
           name,
-          this.#convert(fields.get(name), field),
+          this.#convert(fields.get(name), item, name),
         ]),
       );
     }
     if (typeof value !== "string") return value;
     if (schema.contentEncoding === "base64") return fromBase64(value);
-    if (schema.format?.endsWith("int64")) return BigInt(value);
     if (schema.format === "date-time") return dateOf(value);
     if (schema.format === "go-duration") return durationOf(value);
     if (schema.enum?.includes("NaN")) return Number(value);
     if (schema.pattern === "^[^/]+/") return this.#actorNamed(value);
     return value;
+  }
+
+  // In JSON, an integer beyond 2^53 is a string. As a number, it has been rounded already.
+  #integer(json, isBigint, field) {
+    const value = BigInt(json);
+    const isExact = -exactMost <= value && value <= exactMost;
+    if (isBigint && (isExact || typeof json === "string")) return value;
+    if (isExact) return Number(value);
+    const advice = isBigint ? "Pass a bigint" : "Mark the field with $Troupe.bigint in the schema";
+    const outcome = this.#part === "results" ? " The call has run." : "";
+    throw new IntegerRangeError(
+      `${this.#path}: field ${field}: ${value} is beyond 2^53, where a number is not exact. ` +
+        `${advice}.${outcome}`,
+    );
   }
 
   // In the names of actors, bytes that are no visible ASCII characters are written as \x0a, and a

@@ -3,9 +3,12 @@ import { isPassing } from "./answers.js";
 
 // All times are in milliseconds.
 const leastPatience = 1_000; // The least silence before a copy is sent.
-const growth = 4; // Further copies follow after 4 s, 16 s and so on.
-const bytesPerMs = 100; // A large request gets the time that a slow network needs.
-const grace = 300; // How long the error of a copy waits for the answer to the original.
+const growth = 2; // Further copies follow after 2 s, 4 s and so on.
+// A large request first gets the time that a slow line needs, and less once one has been fast.
+const bytesPerMs = { least: 8, most: 100 };
+const smallBytes = 2_048; // What is smaller does not fill a line.
+// How long the error of a copy waits for the answer to the original, which may be on a slow line.
+const grace = 2_000;
 const spareIdle = 3; // Connections that are not counted, such as those for /identity and /ready.
 const mostIdle = 256; // Limits the requests that test idle connections.
 
@@ -14,9 +17,15 @@ export class Copier {
   // How long each method may be silent. Slow methods and busy clusters so get few copies.
   #patience = new Map();
   #idle = new Map(); // For each node, about how many idle connections `fetch` keeps.
+  #bytesPerMs = bytesPerMs.least;
+  #largeBytes = 0; // Of the large requests that are not answered yet.
 
   constructor(fetch) {
     this.#fetch = fetch;
+  }
+
+  get hasLargeRequests() {
+    return this.#largeBytes > 0;
   }
 
   // Returns the first answer. `init` returns the options for each fetch. A copy that fails does
@@ -36,7 +45,9 @@ export class Copier {
     };
     const original = init();
     const usual = () => this.#patience.get(method) ?? 0;
-    let patience = Math.max(usual(), leastPatience) + (original.body?.length ?? 0) / bytesPerMs;
+    const bytes = original.body?.length > smallBytes ? new Blob([original.body]).size : 0;
+    const ahead = (this.#largeBytes += bytes); // They share the line.
+    let patience = Math.max(usual(), leastPatience) + (bytes && ahead) / this.#bytesPerMs;
     let timer;
     const copied = new Promise((resolve) => {
       const copy = async () => {
@@ -58,8 +69,12 @@ export class Copier {
       open.delete(connection);
       this.#countIdle(node, 1);
       if (answer.status !== 404) this.#patience.set(method, Math.max(2 * took, 0.9 * usual()));
+      if (bytes > 0 && answer.status === 200) {
+        this.#bytesPerMs = Math.min(Math.max(bytes / took / 2, bytesPerMs.least), bytesPerMs.most);
+      }
       return answer;
     } finally {
+      this.#largeBytes -= bytes;
       clearTimeout(timer);
       for (const connection of open) connection.abort();
     }

@@ -1,7 +1,6 @@
 // SocketCalls: the unanswered calls of a SocketClient, which each new connection sends again.
 import { TroupeError } from "./answers.js";
 import { countdown, defaultTimeout, longestNodeTimeout } from "./refs.js";
-import { toJson } from "./schema.js";
 
 const most = { calls: 65_536, bytes: 64 << 20 }; // Further calls fail at once.
 const answerDelay = 500; // How many milliseconds after the time limit a node's answer may arrive.
@@ -20,36 +19,46 @@ export class SocketCalls {
     this.#connection = connection;
   }
 
-  get waiting() {
-    return this.#sent.size > 0;
+  // Of the calls that this connection has sent, and that are not answered yet.
+  get waitingBytes() {
+    return this.#sentBytes;
   }
 
-  // Resolves to the JSON of the results.
-  add(id, path, params, { timeout, signal, idempotencyKey, failFast }) {
+  // Resolves to the JSON of the results. If `check` is a promise, this call and all later ones wait
+  // for it, and this one fails with its error.
+  add(id, path, json, { timeout, signal, idempotencyKey, failFast, check }) {
     const type = path.startsWith("topics/") ? "publish" : "call";
-    const text = toJson({ type, path: `/${path}`, params, idempotencyKey, failFast });
+    const head = JSON.stringify({ type, path: `/${path}`, idempotencyKey, failFast });
+    const text = `${head.slice(0, -1)},"params":${json}}`;
     const bytes = encoder.encode(text).length + numbersBytes;
     const count = this.#sent.size + this.#unsent.size;
     if (count >= most.calls || this.#bytes > most.bytes) {
+      check?.catch(() => {});
       const open = `${count} calls with ${this.#bytes} bytes are unanswered`;
       throw new TroupeError(`${open}; call ${path} later`, "overloaded");
     }
     const limit = Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
     return new Promise((resolve, reject) => {
       const giveUp = (error) => {
-        this.#take(id).reject(error);
+        this.#take(id)?.reject(error);
         this.#pump();
       };
       const abort = () => giveUp(signal.reason);
-      const timer = setTimeout(() => giveUp(this.noAnswer(path, limit)), limit + answerDelay);
+      const late = () => giveUp(this.noAnswer(path, limit));
+      const cancel = this.whenLate(limit + answerDelay, timeout, late);
       signal?.addEventListener("abort", abort);
       const release = () => {
-        clearTimeout(timer);
+        cancel();
         signal?.removeEventListener("abort", abort);
       };
       const times = { timeout, limit, left: countdown(limit) };
-      this.#unsent.set(id, { path, text, bytes, ...times, resolve, reject, release });
+      const call = { path, text, bytes, check, ...times, resolve, reject, release };
+      this.#unsent.set(id, call);
       this.#bytes += bytes;
+      check?.then(() => {
+        call.check = undefined;
+        this.#pump();
+      }, giveUp);
       this.#pump();
     });
   }
@@ -71,6 +80,17 @@ export class SocketCalls {
     for (const id of [...this.#sent.keys(), ...this.#unsent.keys()]) this.#refuse(id, error);
   }
 
+  // Calls `act` after `ms`. Unless the program has chosen a `timeout`, it also waits for the end of
+  // a slow transfer, which may be the answer. Returns a function that cancels it.
+  whenLate(ms, timeout, act) {
+    const look = () => {
+      if (timeout !== undefined || !this.#connection.isTransferring) return act();
+      timer = setTimeout(look, 1_000);
+    };
+    let timer = setTimeout(look, ms);
+    return () => clearTimeout(timer);
+  }
+
   noAnswer(path, limit) {
     const cause = this.#connection.error;
     const text = `no answer for ${path} within ${limit / 1_000} s`;
@@ -81,7 +101,7 @@ export class SocketCalls {
     if (this.#connection.state !== "open") return;
     const { calls, bytes } = this.#connection.welcome;
     for (const [id, call] of this.#unsent) {
-      if (this.#sent.size >= calls || this.#sentBytes >= bytes) return;
+      if (this.#sent.size >= calls || this.#sentBytes >= bytes || call.check) return;
       if (call.left() <= 0) {
         this.#take(id).reject(this.noAnswer(call.path, call.limit));
       } else if (call.bytes > bytes) {
@@ -94,7 +114,7 @@ export class SocketCalls {
   }
 
   #send(id, call) {
-    if (!this.waiting) this.#connection.expectAnswer();
+    if (this.#sent.size === 0) this.#connection.expectAnswer();
     this.#unsent.delete(id);
     this.#sent.set(id, call);
     this.#sentBytes += call.bytes;

@@ -4,6 +4,7 @@
 import { TroupeError, isFinal } from "./answers.js";
 import { Connection } from "./connection.js";
 import { Refs, defaultTimeout, pathOf } from "./refs.js";
+import { toJson } from "./schema.js";
 import { SocketCalls } from "./socket-calls.js";
 import { Subscription } from "./subscription.js";
 
@@ -21,7 +22,8 @@ export class SocketClient {
   constructor(nodes, options = {}) {
     this.#options = options;
     this.#connection = new Connection(nodes, options, {
-      isWaiting: () => this.#calls.waiting,
+      waitingBytes: () => this.#calls.waitingBytes,
+      makeClient: () => new SocketClient(nodes, { ...options, token: "", onState: undefined }),
       onOpen: () => {
         for (const id of this.#standing.keys()) this.#request(id);
         this.#calls.resend();
@@ -86,6 +88,12 @@ export class SocketClient {
     await this.#connection.renew();
   }
 
+  setToken(token) {
+    this.#requireUsable({});
+    this.#calls.failAll(new TroupeError("the client has got another token", "refused"));
+    this.#connection.setToken(token);
+  }
+
   close() {
     this.#connection.close();
   }
@@ -94,7 +102,10 @@ export class SocketClient {
     this.#requireUsable(options);
     if (options.token !== undefined) throw new TypeError("a call on a socket has no own token");
     this.#refs.loadSchema(); // The node answers this first.
-    const answer = this.#calls.add(++this.#lastId, path, params, { ...this.#options, ...options });
+    const json = toJson(params);
+    const check = this.#refs.checkParams(path, json);
+    const all = { ...this.#options, ...options, check };
+    const answer = this.#calls.add(++this.#lastId, path, json, all);
     return this.#refs.resultsOf(path, answer);
   }
 
@@ -130,13 +141,14 @@ export class SocketClient {
 
   // Waits for the promise `begun`, which giveUp() or the end of the client makes needless.
   #begun(path, { begun }, giveUp) {
-    const { timeout = defaultTimeout } = this.#options;
+    const { timeout } = this.#options;
+    const limit = Math.min(timeout ?? defaultTimeout, 2 ** 31 - 1);
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        reject(this.#calls.noAnswer(path, timeout));
+      const cancel = this.#calls.whenLate(limit, timeout, () => {
+        reject(this.#calls.noAnswer(path, limit));
         giveUp();
-      }, Math.min(timeout, 2 ** 31 - 1));
-      begun.then(resolve, (error) => reject(error ?? closed())).finally(() => clearTimeout(timer));
+      });
+      begun.then(resolve, (error) => reject(error ?? closed())).finally(cancel);
     });
   }
 

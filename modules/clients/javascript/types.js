@@ -1,4 +1,5 @@
 // Types: describes the actors and topics of a cluster in TypeScript.
+import { longIntegers } from "./schema.js";
 
 // `document` is the document that nodes serve at /openapi.json.
 export function typesOf(document) {
@@ -17,7 +18,7 @@ export function typesOf(document) {
     }
     return name;
   };
-  const write = (schema, isResult) => typeOf(schema, isResult, schemas, named);
+  const write = (schema, isResult) => typeOf(schema, isResult, named);
   for (const [path, { post }] of Object.entries(document.paths)) {
     if (post === undefined) continue; // This path is for reading a topic.
     const [, kind, type, , method] = path.split("/");
@@ -57,11 +58,10 @@ function members(types, base) {
   return all.length > 0 ? `${all.join("")}\n` : "";
 }
 
-const integers = new Set(["Int64", "UInt64"]); // Components for integers that may be above 2^53.
 const schemaIn = (body) => body.content["application/json"].schema;
 const componentOf = (schema) => schema.$ref?.split("/").pop();
 const imported = [
-  ...["Actor", "Duration", "Integer", "Method", "Ref"],
+  ...["Actor", "Duration", "Method", "Ref"],
   ...["DurationParam", "MapParam", "RefParam", "SetParam"],
 ];
 const taken = new Set([...imported, "Array", "Date", "Map", "Set", "Uint8Array"]);
@@ -69,24 +69,22 @@ const taken = new Set([...imported, "Array", "Date", "Map", "Set", "Uint8Array"]
 const identifier = (name) => (taken.has(name) ? `${name}_` : name.replace(/\W/g, "_"));
 
 // A message of a topic has the schema of parameters, but readers get it in the form of results.
-function typeOf(schema, isResult, schemas, named) {
-  const inner = (one) => typeOf(one, isResult, schemas, named);
-  if (schema.$ref) {
-    return integers.has(componentOf(schema)) ? "Integer" : named(componentOf(schema), isResult);
-  }
+function typeOf(schema, isResult, named) {
+  const inner = (one) => typeOf(one, isResult, named);
+  if (schema["x-troupe-bigint"]) return isResult ? "bigint" : "bigint | number";
+  if (longIntegers.has(componentOf(schema))) return "number";
+  if (schema.$ref) return named(componentOf(schema), isResult);
   if (schema["x-troupe-optional"]) return `${inner(schema.anyOf[0])} | null`;
   const format = schema.anyOf?.[0].format;
   if (format === "date-time") return isResult ? "Date" : "Date | string";
   if (format === "go-duration") return isResult ? "Duration" : "DurationParam";
   if (schema.anyOf) {
     const types = new Set(schema.anyOf.map(inner));
-    // Only a struct can be null. For other parameters, null is the same as leaving them out.
-    if (schemas[componentOf(schema.anyOf[0])]?.type !== "object") types.delete("null");
+    types.delete("null"); // For a parameter, it is the same as leaving it out.
     return [...types].join(" | ");
   }
   if (schema.enum?.includes("NaN")) return "number";
   if (schema.enum) return schema.enum.map((name) => `"${name}"`).join(" | ") || "never";
-  if (schema.format?.endsWith("int64")) return "Integer";
   if (schema.contentEncoding === "base64") return "Uint8Array";
   if (schema.pattern === "^[^/]+/") {
     const type = JSON.stringify(schema.description.match(/interface (.+)$/)?.[1] ?? "");

@@ -2,7 +2,7 @@
 troupe_test_node(troupe-twin SOURCES twin.cc DEPENDS troupe::all)
 troupe_schema(troupe-twin twin.capnp)
 add_custom_target(clients_nodes ALL
-  DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello troupe-twin)
+  DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello troupe-plaza troupe-twin)
 
 # clients_test(name folder NEEDS program... COMMAND ...)
 function(clients_test name folder)

@@ -22,8 +22,10 @@ function tagged(name) {
 }
 
 const commands = {
-  async connect({ urls, fail_fast: failFast, certs }) {
-    client = new troupe.Client(urls, { failFast, fetch: certs && fetchWithCertificates(certs) });
+  async connect({ urls, fail_fast: failFast, certs, tokens }) {
+    const token = tokens && (async () => (tokens.length > 1 ? tokens.shift() : tokens[0]));
+    const fetch = certs && fetchWithCertificates(certs);
+    client = new troupe.Client(urls, { failFast, token, fetch });
   },
   async call({ area, type, key, method, params, at_once = 1, timeout, idempotency_key }) {
     const options = { timeout: timeout && timeout * 1_000, idempotencyKey: idempotency_key };

@@ -44,8 +44,17 @@ async def invoke(function, /, *args, **params):
     return await result if inspect.isawaitable(result) else result
 
 
-async def connect(urls, **options):
+async def connect(urls, tokens=None, **options):
     global client
+
+    def token():
+        return tokens.pop(0) if len(tokens) > 1 else tokens[0]
+
+    async def async_token():
+        return token()
+
+    if tokens:
+        options["token"] = token if sys.argv[1] == "Client" else async_token
     if client:
         await invoke(client.close)
     client = getattr(troupe, sys.argv[1])(*urls, timeout=10, **options)

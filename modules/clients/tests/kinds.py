@@ -11,6 +11,10 @@ def _named(name):
     return {"$ref": f"#/components/schemas/{name}"}
 
 
+def _big(name):
+    return {**_named(name), "x-troupe-bigint": True}
+
+
 def _actor(what):
     return {"type": ["string", "null"], "pattern": "^[^/]+/", "description": f"TYPE/KEY of {what}"}
 
@@ -18,9 +22,11 @@ def _actor(what):
 def _structs(suffix):
     """Returns the structs of results, or with the suffix ".Input" those of parameters."""
 
-    def struct(fields, union=(), structs=()):
+    def struct(fields, union=(), recursive=()):
         for name, one in fields.items():
-            if name in structs or (suffix and one != _NULL and "pattern" not in one):
+            if name in recursive:
+                fields[name] = {"anyOf": [one, _NULL], "x-troupe-optional": True}
+            elif suffix and one != _NULL and "pattern" not in one:
                 fields[name] = {"anyOf": [one, _NULL]}
         out = {"type": "object", "properties": fields}
         if not suffix:
@@ -33,23 +39,23 @@ def _structs(suffix):
     message = _named("Message" + suffix)
     every = {
         "bytes": {"type": "integer", "format": "int8"},
-        "int": _named("UInt64"),
-        "from": _named("Int64"),
+        "int": _big("UInt64"),
+        "from": _big("Int64"),
         "real": {"anyOf": [{"type": "number"}, {"enum": ["NaN", "Infinity", "-Infinity"]}]},
         "self": {"type": "boolean"},
         "timeout": _TEXT,
         "data": {"type": "string", "contentEncoding": "base64"},
         "colour": _named("Method"),
-        "items": {"type": "array", "items": {"type": "array", "items": _named("UInt64")}},
+        "items": {"type": "array", "items": {"type": "array", "items": _big("UInt64")}},
         "friend": friend,
         "anyone": _actor("an actor of any type"),
         "message": message,
         "choice": struct({"nothing": _NULL, "text": _TEXT}, union=["nothing", "text"]),
     }
     return {
-        "every": struct(every, structs=["message"]),
+        "every": struct(every, recursive=["message"]),
         "Message": struct({"size": _named("UInt64"), "by": friend, "next": message}, (), ["next"]),
-        "TooLow": struct({"missing": _named("UInt64")}),
+        "TooLow": struct({"missing": _big("UInt64")}),
         "Closed": struct({}),
         "published": struct({"number": {"type": "integer"}}),
     }

@@ -3,11 +3,15 @@
 A driver makes the calls in the client's language. Values that JSON lacks have tags such as "$big".
 """
 
+import base64
+import hmac
 import json
 import select
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 import unittest
 import uuid
 from contextlib import ExitStack, closing
@@ -28,6 +32,7 @@ PASSING = [Fault(status) for status in (200, 408, 429, 500, 502, 503, 504, 522)]
     Fault(502, "null"),
     Fault(504, {"detail": "upstream"}),
 ]
+SECRET = "the secret of these tests, long enough"
 nodes = {}
 
 
@@ -36,9 +41,34 @@ def setUpModule():
         cluster = Cluster(f"troupe-{name}")
         unittest.addModuleCleanup(cluster.stop)
         nodes[name] = cluster.urls[0]
+    stack = ExitStack()
+    unittest.addModuleCleanup(stack.close)
+    nodes["public"] = start_plaza(stack, 1).public_urls[0]
     with Client(nodes["bank"]) as bank, Client(nodes["chat-node"]) as chat:
         bank.actor("Account", "first").deposit()  # Waits until the cluster is founded.
         chat.topic("Guest", "first").said()
+
+
+def start_plaza(stack, count):
+    """Returns a Cluster with public ports, once it is founded."""
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    (folder / "secret").write_text(SECRET)
+    (folder / "rules").write_text('allow = ["Stall/{user}", "read Crier/*", "publish Crier/*"]')
+    settings = (f"--public-rules={folder}/rules", f"--public-jwt-secret-file={folder}/secret")
+    cluster = stack.enter_context(Cluster("troupe-plaza", count, public=settings))
+    for url in cluster.public_urls:
+        with Client(url, token=jwt("first")) as client:
+            client.actor("Stall", "first").add()
+    return cluster
+
+
+def jwt(user, seconds=600, secret=SECRET):
+    def encoded(data):
+        return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+    parts = {"alg": "HS256"}, {"sub": user, "exp": int(time.time()) + seconds}
+    text = ".".join(encoded(json.dumps(part).encode()) for part in parts)
+    return f"{text}.{encoded(hmac.digest(secret.encode(), text.encode(), 'sha256'))}"
 
 
 def error(kind, status, **more):
@@ -58,10 +88,10 @@ class Cases:
             "timeout": "ü" + BIG,
             "data": {"$data": [0, 255]},
             "colour": "blue",
-            "items": [[1, {"$big": BIG}], []],
+            "items": [[{"$big": BIG}], []],
             "friend": {"$actor": ["Kinds", "a/é \\x41"]},
             "anyone": None,
-            "message": {"size": 1, "next": {"size": {"$big": BIG}, "next": None}},
+            "message": {"size": 1, "next": {"size": 2**53, "next": None}},
             "choice": {"nothing": None},
         }
         self.assertEqual(self.call("Kinds.echo", values), values)
@@ -107,7 +137,8 @@ class Cases:
                 self.connect(fail_fast=fail_fast)
                 self.faults("echo", [busy])
                 self.assertEqual(self.call("Kinds.echo"), outcome)
-                self.assertEqual("Request-Timeout" in self.sent("echo")[-1], not fail_fast)
+                self.assertIn("Request-Timeout", self.sent("echo")[-1])
+                self.assertEqual("Troupe-Fail-Fast" in self.sent("echo")[-1], fail_fast)
 
     # ---- Proxies and forwarded ports
 
@@ -170,6 +201,61 @@ class Cases:
         self.faults("deposit", [Fault(delay=1.3)])
         self.assertEqual(self.deposit(), {"balance": 2})
         self.assertEqual(len(self.sent("deposit")), before + 1)
+
+    # ---- The public port
+
+    def sign_in(self, *tokens):
+        """Connects as the user `self.key`. Each argument has the arguments for one of its JWTs."""
+        self.connect("public")
+        tokens = [jwt(**{"user": self.key, **one}) for one in tokens]
+        self.ask("connect", urls=[self.proxy.url], tokens=tokens)
+
+    def add(self):
+        return self.call("Stall.add", {"by": 1})
+
+    def test_a_token_is_kept_until_it_is_refused(self):
+        self.sign_in({"seconds": -600}, {"seconds": -500}, {}, {"secret": "wrong"})
+        self.assertEqual([self.add(), self.add()], [{"value": 1}, {"value": 2}])
+
+    def test_a_wrong_token_fails_at_once(self):
+        self.sign_in({"secret": "wrong"})
+        self.assertEqual(self.add(), error("refused", 401))
+        self.assertEqual(len(self.sent("add")), 2)
+
+    def test_a_call_counts_once_although_its_token_expires_between_attempts(self):
+        self.sign_in({}, {"seconds": 700})
+        self.faults("add", [Fault(502), problem(401, reason="expired-token")])
+        self.assertEqual(self.add(), {"value": 1})
+        self.assertEqual(len({headers["Authorization"] for headers in self.sent("add")}), 2)
+
+    def test_a_call_that_may_have_run_is_not_retried_as_another_caller(self):
+        self.sign_in({}, {"user": "another"})
+        self.faults("add", [Fault(502), problem(401)])
+        self.assertEqual(self.add()["kind"], "disconnected")
+        self.connect(tokens=["old", "new"])  # At the cluster's port, a token is a caller.
+        self.faults("deposit", [Fault(502), problem(401)])
+        self.assertEqual(self.deposit()["kind"], "disconnected")
+
+    def test_a_call_at_a_public_port_counts_once_through_a_kill(self):
+        cluster = start_plaza(self.stack, 3)
+        balancer = self.stack.enter_context(Proxy(cluster.public_urls[0]))
+        self.ask("connect", urls=[balancer.url], tokens=[jwt(self.key)])
+        self.assertEqual(self.add(), {"value": 1})
+
+        def kill():
+            balancer.node = cluster.public_urls[1].removeprefix("http://")
+            cluster.kill(0)
+
+        killer = threading.Timer(0.2, kill)
+        killer.start()
+        self.assertEqual(self.call("Stall.slow", {"ms": 500}), {"value": 2})
+        killer.join()
+        self.assertEqual(self.add(), {"value": 3})
+
+    def test_public_ports_of_two_clusters_are_refused(self):
+        urls = [nodes["public"], *start_plaza(self.stack, 1).public_urls]
+        self.ask("connect", urls=urls, tokens=[jwt(self.key)])
+        self.assertIn("kind", self.add())
 
     # ---- Topics
 

@@ -8,11 +8,13 @@ interface Twin $Troupe.actor(state = "TwinState") {
   get @1 () -> (twin :TwinState) $Troupe.readOnly;
   later @2 (time :Troupe.Time, by :Troupe.Duration, times :Troupe.Optional(Troupe.BoxedUInt32))
       -> (time :Troupe.Time) $Troupe.readOnly;
+  square @3 (of :UInt64, id :UInt64 $Troupe.bigint)
+      -> (square :UInt64, ids :List(UInt64) $Troupe.bigint) $Troupe.readOnly;
 }
 
 struct TwinState {
   reported @0 :Troupe.Map(Text, Troupe.BoxedFloat64);
-  places @1 :Troupe.Map(Troupe.BoxedInt64, Place);
+  places @1 :Troupe.Map(Troupe.BoxedInt64, Place) $Troupe.bigint;
   switches @2 :Troupe.Map(Troupe.BoxedBool, BoxedMode);
   outages @3 :Troupe.Map(Troupe.Time, Troupe.Duration);
   peers @4 :Troupe.Map(Twin, Troupe.Optional(Text));

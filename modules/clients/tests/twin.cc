@@ -12,6 +12,9 @@ class TwinActor final : public Twin::Actor {
                          std::optional<uint32_t> times) const override {
     co_return time + by* times.value_or(1);
   }
+  Task<Twin::SquareReply> Square(uint64_t of, uint64_t id) const override {
+    co_return {of * of, {1, id}};
+  }
 };
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<TwinActor>().Run(); }

@@ -6,7 +6,8 @@
 //   floating point       a number, or "NaN", "Infinity" or "-Infinity"
 //   Text, Data           a string; Data in base64 (RFC 4648)
 //   enum                 the enumerant's name, or its number if this schema does not know it
-//   struct, group        an object; of a union, only the member that is set
+//   struct, group        an object; of a union, only the member that is set. A field that is not
+//                        set has default values, or is null if its struct can contain itself.
 //   Void                 null
 //   Troupe.Map           an object; each key is written as a string, such as "17" or "true"
 //   Troupe.Set           a list
@@ -31,6 +32,10 @@
 namespace troupe {
 
 inline constexpr size_t kJsonDepthMax = 63;  // With the root, as deep as Cap'n Proto reads.
+
+// Says whether a field of this type is null while it is not set. That holds for a struct with a
+// field of its own type, at any depth, because its default values would never end.
+bool IsRecursiveStruct(capnp::Type type);
 
 // Returns the message as JSON, in one line. `map` has the names of the actor types.
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map);

@@ -1,6 +1,8 @@
 // Converts Cap'n Proto messages to JSON.
+#include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -39,11 +41,9 @@ class JsonWriter {
  private:
   void WriteField(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
     const capnp::Type type = field.getType();
-    // A struct type can have a field of its own type. Writing the default values of such a field
-    // would never end, so a struct that is not set is written as null. A map or a time is not.
-    const bool group = field.getProto().isGroup();
-    const bool may_lack = !group && (type.isStruct() || type.isInterface() || type.isAnyPointer());
-    if (may_lack && !value.has(field) && FormOf(type) == ValueForm::kPlain) {
+    const bool is_pointer = type.isStruct() || type.isInterface() || type.isAnyPointer();
+    const bool is_unset = is_pointer && !field.getProto().isGroup() && !value.has(field);
+    if (is_unset && (!type.isStruct() || IsRecursiveStruct(type))) {
       out_ += "null";
     } else {
       Write(value.get(field), type);
@@ -171,6 +171,22 @@ class JsonWriter {
 };
 
 }  // namespace
+
+bool IsRecursiveStruct(capnp::Type type) {
+  // A generic struct can have new arguments at each level, so that no type is ever seen twice.
+  constexpr size_t kStructsMax = 256;
+  if (!type.isStruct() || FormOf(type) != ValueForm::kPlain) return false;
+  std::vector<capnp::StructSchema> found = {type.asStruct()};
+  for (size_t i = 0; i < found.size(); ++i) {
+    for (const auto field : found[i].getFields()) {
+      const capnp::Type inner = Unboxed(field.getType());
+      if (!inner.isStruct() || FormOf(inner) != ValueForm::kPlain) continue;
+      if (inner.asStruct() == found[0] || found.size() > kStructsMax) return true;
+      if (std::ranges::count(found, inner.asStruct()) == 0) found.push_back(inner.asStruct());
+    }
+  }
+  return false;
+}
 
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
   std::string out;

@@ -108,7 +108,9 @@ SendOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   if (!request.token.empty()) metadata = metadata.With(kAuthorization, request.token);
   if (!request.traceparent.empty()) metadata = metadata.With(kTraceparent, request.traceparent);
   SendOptions options{
-      .deadline = request.timeout, .metadata = identify(metadata), .fail_fast = !request.timeout};
+      .deadline = request.timeout,
+      .metadata = identify(metadata),
+      .fail_fast = !request.timeout || request.HeaderHas("troupe-fail-fast", "true")};
   if (request.idempotency_key.size() > kIdempotencyKeyBytesMax) {
     Throw(Failed(absl::StrCat("header Idempotency-Key: expected at most ", kIdempotencyKeyBytesMax,
                               " bytes")));

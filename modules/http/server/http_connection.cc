@@ -19,9 +19,7 @@ constexpr size_t kReadBytesMax = 64 << 10;
 // After so many reads or requests that did not have to wait, other connections get their turn.
 constexpr size_t kStepsAtOnce = 16;
 
-kj::Duration TimeForTransfer(size_t bytes) {
-  return (30 + static_cast<int64_t>(bytes / (64 << 10))) * kj::SECONDS;
-}
+kj::Duration TimeForTransfer(size_t bytes) { return 30 * kj::SECONDS + TimeOnSlowestLine(bytes); }
 
 }  // namespace
 

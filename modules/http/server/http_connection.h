@@ -24,6 +24,12 @@ struct HttpSizes {
   size_t body_bytes = 0;
 };
 
+// Returns how long a client may need to send or read so many bytes: 32 kbit/s, as on a phone whose
+// provider has throttled it. What slow clients hold meanwhile is limited by PeerBuffers.
+inline kj::Duration TimeOnSlowestLine(size_t bytes) {
+  return static_cast<int64_t>(bytes / 4'000) * kj::SECONDS;
+}
+
 class HttpConnection {
  public:
   // `timer` and `buffers` outlive this object. `buffers` may be null if all transfers are small.

@@ -14,6 +14,7 @@
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
+#include "troupe/http/json/json_message.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/runtime/json_text.h"
@@ -34,6 +35,18 @@ Json ComponentRef(const std::string& name) {
 
 const char* NameOfField(capnp::StructSchema::Field field) {
   return field.getProto().getName().cStr();
+}
+
+bool WantsBigint(capnp::StructSchema::Field field) {
+  constexpr uint64_t kBigintAnnotation = 0xd3b8e61f7a4c9029;  // As in troupe.capnp.
+  for (const auto annotation : field.getProto().getAnnotations()) {
+    if (annotation.getId() == kBigintAnnotation) return true;
+  }
+  return false;
+}
+
+Json OptionalOf(const Json& schema) {
+  return AnyOf({schema, OfType("null")}).Add({{"x-troupe-optional", true}});
 }
 
 // Returns one JSON schema for each pair of members of the Cap'n Proto union. Each schema matches
@@ -124,14 +137,15 @@ class OpenApiTypes {
       const Json group = Object(field.getType().asStruct(), is_result);
       return is_result ? group : AnyOf({group, OfType("null")});
     }
-    Json type = Type(field.getType(), is_result);
-    // In parameters, null stands for the default value.
     const capnp::Type of_field = field.getType();
-    const ValueForm form = FormOf(of_field);
-    const bool nullable = !is_result || (of_field.isStruct() && form == ValueForm::kPlain);
+    Json type = Type(of_field, is_result, field);
     const bool has_null =
-        of_field.isVoid() || of_field.isInterface() || form == ValueForm::kOptional;
-    if (nullable && !has_null) type = AnyOf({type, OfType("null")});
+        of_field.isVoid() || of_field.isInterface() || FormOf(of_field) == ValueForm::kOptional;
+    if (IsRecursiveStruct(of_field)) {
+      type = OptionalOf(type);
+    } else if (!is_result && !has_null) {
+      type = AnyOf({type, OfType("null")});  // In parameters, null stands for the default value.
+    }
     if (const auto value = DefaultOf(field); value && !is_result) type.Add({{"default", *value}});
     return type;
   }
@@ -158,7 +172,13 @@ class OpenApiTypes {
     return absl::StrCat(out, "|", std::string(most));
   }
 
-  Json Type(capnp::Type type, bool is_result) {
+  // `owner` is the field that has this type, or has a list, map or optional of it.
+  Json Type(capnp::Type type, bool is_result, capnp::StructSchema::Field owner) {
+    const auto long_integer = [&owner](const char* name) {
+      Json out = ComponentRef(name);
+      if (WantsBigint(owner)) out.Add({{"x-troupe-bigint", true}});
+      return out;
+    };
     switch (type.which()) {
       case Which::VOID:
         return OfType("null");
@@ -171,7 +191,7 @@ class OpenApiTypes {
       case Which::INT32:
         return Integer("int32", INT32_MIN, INT32_MAX);
       case Which::INT64:
-        return ComponentRef("Int64");
+        return long_integer("Int64");
       case Which::UINT8:
         return Integer("uint8", 0, UINT8_MAX);
       case Which::UINT16:
@@ -179,7 +199,7 @@ class OpenApiTypes {
       case Which::UINT32:
         return Integer("uint32", 0, UINT32_MAX);
       case Which::UINT64:
-        return ComponentRef("UInt64");
+        return long_integer("UInt64");
       case Which::FLOAT32:
       case Which::FLOAT64:
         return AnyOf({OfType("number"), OneOfTexts({"NaN", "Infinity", "-Infinity"})});
@@ -188,11 +208,12 @@ class OpenApiTypes {
       case Which::DATA:
         return OfType("string").Add({{"contentEncoding", "base64"}});
       case Which::LIST:
-        return OfType("array").Add({{"items", Type(type.asList().getElementType(), is_result)}});
+        return OfType("array").Add(
+            {{"items", Type(type.asList().getElementType(), is_result, owner)}});
       case Which::ENUM:
         return Use(type.asEnum(), is_result);
       case Which::STRUCT:
-        return Struct(type.asStruct(), is_result);
+        return Struct(type.asStruct(), is_result, owner);
       case Which::INTERFACE:
         return Ref(absl::StrCat("an actor with the interface ",
                                 type.asInterface().getShortDisplayName().cStr()));
@@ -201,9 +222,9 @@ class OpenApiTypes {
     }
   }
   // The members that begin with x-troupe tell troupe's clients what JSON Schema cannot say.
-  Json Struct(capnp::StructSchema schema, bool is_result) {
+  Json Struct(capnp::StructSchema schema, bool is_result, capnp::StructSchema::Field owner) {
     const auto of = [&](capnp::StructSchema::Field field) {
-      return Type(field.getType(), is_result);
+      return Type(field.getType(), is_result, owner);
     };
     switch (FormOf(schema)) {
       case ValueForm::kPlain:
@@ -211,7 +232,7 @@ class OpenApiTypes {
       case ValueForm::kBox:
         return of(InnerOf(schema));
       case ValueForm::kOptional:
-        return AnyOf({of(InnerOf(schema)), OfType("null")}).Add({{"x-troupe-optional", true}});
+        return OptionalOf(of(InnerOf(schema)));
       case ValueForm::kMap:
         return OfType("object").Add({{"additionalProperties", of(EntryValueOf(schema))},
                                      {"x-troupe-keys", of(EntryKeyOf(schema))}});

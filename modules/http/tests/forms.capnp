@@ -23,6 +23,21 @@ struct Forms {
     duration @9 :Troupe.Duration;
     next @10 :Troupe.Optional(Forms);
     defaults @11 :Defaults;
+    nested @12 :Nested;
+  }
+
+  struct Nested {
+    chain @0 :Chain;
+    head @1 :Head;
+  }
+  struct Head {
+    size @0 :UInt8 = 3;
+    first @1 :Chain;
+  }
+  struct Chain {
+    link :group {
+      next @0 :Chain;
+    }
   }
 
   struct Defaults {

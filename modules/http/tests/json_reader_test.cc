@@ -162,6 +162,10 @@ TEST(JsonForms, ThatAreLeftOutHaveTheirDefaults) {
             start + R"("unit":null})");
 }
 
+TEST(JsonForms, OnlyAStructThatCanContainItselfIsNull) {
+  EXPECT_EQ(Echoed("nested", "{}"), R"({"chain":null,"head":{"size":3,"first":null}})");
+}
+
 TEST(JsonForms, ThatAreWrongAreRefusedByName) {
   const std::tuple<const char*, const char*, const char*> cases[] = {
       {"byText", R"({"a":1,"a":2})", R"(field byText.a: expected each key only once, got "a")"},

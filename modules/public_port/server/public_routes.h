@@ -11,6 +11,7 @@ enum class PublicPath : uint8_t {
   kPublish,
   kSocket,
   kOpenApi,
+  kIdentity,
   kHealth,
   kReady,
   kPage
@@ -22,6 +23,7 @@ inline constexpr HttpRoute<PublicPath> kPublicRoutes[] = {
     {PublicPath::kPublish, "POST", "/topics/TYPE/NAME/METHOD"},
     {PublicPath::kSocket, "GET", "/socket"},
     {PublicPath::kOpenApi, "GET, HEAD", "/openapi.json"},
+    {PublicPath::kIdentity, "GET, HEAD", "/identity"},
     {PublicPath::kHealth, "GET, HEAD", "/health"},
     {PublicPath::kReady, "GET, HEAD", "/ready"},
     {PublicPath::kPage, "GET, HEAD", "/PATH"},

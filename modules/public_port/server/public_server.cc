@@ -151,7 +151,9 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
     return *why;
   if (of_user && !request.mistake.empty()) return Problem(400, request.mistake);
   connection.is_counted = true;
+  if (auto why = WhyNotThisCluster(worker_, request)) return *why;
   if (of_user) return AnswerUser(connection, path);
+  if (path == kIdentity) return ShowPublicIdentity(worker_);
   if (path == kSocket) return Upgrade(connection);
   if (path == kOpenApi) return sockets_.Describe();
   auto page = worker_.shared.pages.Show(request);

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "troupe/http/server/http_connection.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe::websocket {
 namespace {
@@ -14,6 +16,18 @@ constexpr auto kPingEvery = 10 * kj::SECONDS;
 // Must be well below the minute for which a shard knows a sender after its last deadline (C7).
 constexpr absl::Duration kLagMax = absl::Seconds(25);
 constexpr auto kClosingLimit = 2 * kj::SECONDS;
+// A client gives up after 0.7 s of silence, in which 32 kbit/s carry a little more than this.
+constexpr size_t kPartBytes = 2 << 10;
+// A client whose requests have been arriving for so long, and exceed so many bytes, gets a `wait`.
+constexpr absl::Duration kSlowSending = absl::Milliseconds(250);
+constexpr size_t kSlowSendingBytes = 1 << 10;
+
+// Removes one part from the front of `text`. A text frame must end with a whole character.
+std::string_view TakePart(std::string_view& text) {
+  size_t size = std::min(text.size(), kPartBytes);
+  while (size > 1 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
+  return std::exchange(text, text.substr(size)).substr(0, size);
+}
 
 kj::Promise<void> SleepOn(kj::Own<kj::PromiseFulfiller<void>>& waker) {
   auto pair = kj::newPromiseAndFulfiller<void>();
@@ -51,7 +65,7 @@ Endpoint::Endpoint(Host& host, PeerBuffers& buffers, Opening opening)
 kj::Promise<Received> Endpoint::Receive(size_t message_bytes_max) {
   auto again = [this, message_bytes_max] { return Receive(message_bytes_max); };
   if (++frames_in_a_row_ % kFramesInARowMax == 0) return NextRound(host_).then(kj::mv(again));
-  if (unsent_.size() > 2 * kBytesAtOnce) return SleepOn(wake_reader_).then(kj::mv(again));
+  if (is_backed_up()) return SleepOn(wake_reader_).then(kj::mv(again));
   std::optional<Received> frame = reader_.Read(unread_, message_bytes_max);
   inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : next_read_bytes()));
   if (!frame) return ReadSome().then(kj::mv(again));
@@ -65,10 +79,20 @@ kj::Promise<void> Endpoint::ReadSome() {
   return stream_->tryRead(input_.data(), 1, room).then([this](size_t bytes) -> kj::Promise<void> {
     if (bytes == 0) return Disconnected("the client has closed its connection");
     unread_ = std::string_view(input_).substr(0, bytes);
+    ReassureSlowSender(bytes);
     flowing_ = bytes == input_.size();
     if (flowing_) return NextRound(host_);
     return kj::READY_NOW;
   });
+}
+
+// The client's ping is stuck behind its long request, and it must not take the line for dead.
+void Endpoint::ReassureSlowSender(size_t bytes) {
+  const size_t before = std::exchange(unanswered_bytes_, unanswered_bytes_ + bytes);
+  if (unanswered_bytes_ <= kSlowSendingBytes) return;
+  const absl::Time now = host_.clock().Now();
+  if (before <= kSlowSendingBytes) unanswered_since_ = now;
+  if (now - unanswered_since_ >= kSlowSending) Send({R"({"type":"wait"})"});
 }
 
 void Endpoint::Answer(const Received& frame) {
@@ -87,10 +111,19 @@ void Endpoint::Answer(const Received& frame) {
   }
 }
 
+// The two clocks drift apart, so each message sets the zero again.
+void Endpoint::NotePeerClock(absl::Duration clock) {
+  if (peer_clock_zero_)
+    echoed_ = std::max(echoed_, std::min(*peer_clock_zero_ + clock, host_.clock().Now()));
+  peer_clock_zero_ = echoed_ - clock;
+}
+
 kj::Promise<void> Endpoint::Ping() {
   return host_.timer().afterDelay(kPingEvery).then([this] {
     const absl::Time now = host_.clock().Now();
-    if (!CloseIfLagging(now))
+    // A peer that is not read cannot show that it is alive, so it gets the time for its answers.
+    const bool is_excused = is_backed_up() && host_.timer().now() < leaving_due_;
+    if (is_excused || !CloseIfLagging(now))
       Send(Opcode::kPing, {std::to_string(absl::ToInt64Milliseconds(now - opened_))});
     return Ping();
   });
@@ -104,11 +137,20 @@ bool Endpoint::CloseIfLagging(absl::Time now) {
 
 // ---- Writing
 
-void Endpoint::Send(std::initializer_list<std::string_view> text) { Send(Opcode::kText, text); }
+void Endpoint::Send(std::initializer_list<std::string_view> text) {
+  size_t bytes = 0;
+  for (const std::string_view piece : text) bytes += piece.size();
+  if (!splits_ || bytes <= kPartBytes || closed_) return Send(Opcode::kText, text);
+  for (std::string_view piece : text) {
+    while (!piece.empty()) AppendFrame(Opcode::kText, {"+", TakePart(piece)}, unsent_);
+  }
+  Send(Opcode::kText, {"."});
+}
 
 void Endpoint::Send(Opcode opcode, std::initializer_list<std::string_view> parts) {
   if (closed_) return;
   AppendFrame(opcode, parts, unsent_);
+  unanswered_bytes_ = 0;
   outbound_.Hold(leaving_.size() + unsent_.size());
   WriteSoon();
 }
@@ -123,6 +165,7 @@ kj::Promise<void> Endpoint::WriteAll() {
       return kj::evalLast([this] { return WriteAll(); });
     });
   leaving_.swap(unsent_);
+  leaving_due_ = host_.timer().now() + ToKj(kLagMax) + TimeOnSlowestLine(leaving_.size());
   Wake(wake_reader_);
   return stream_->write(leaving_.data(), leaving_.size()).then([this] {
     const bool was_long = leaving_.size() >= kBytesAtOnce;
@@ -149,8 +192,9 @@ void Endpoint::CloseForFault(CloseCode code, std::string_view reason) {
 
 // Unread bytes would make the system reset the connection, and the peer could miss the close frame.
 kj::Promise<void> Endpoint::Finish() {
+  const kj::Duration limit = kClosingLimit + TimeOnSlowestLine(leaving_.size() + unsent_.size());
   return writing_.then([this] { return IgnoreAll(); })
-      .exclusiveJoin(host_.timer().afterDelay(kClosingLimit));
+      .exclusiveJoin(host_.timer().afterDelay(limit));
 }
 
 kj::Promise<void> Endpoint::IgnoreAll() {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "kj/async-io.h"
@@ -30,8 +31,15 @@ class Endpoint {
   kj::Promise<Received> Receive(size_t message_bytes_max);
   // Returns false only if all that was received last is younger than 25 seconds (README.md S4).
   bool CloseIfLagging(absl::Time now);
+  // Takes the time on the peer's own clock at which it sent the message that was just received.
+  // Like a pong, that shows how old the next messages are. Unlike a pong, it does not have to wait
+  // until the peer has read all that was sent to it (S4).
+  void NotePeerClock(absl::Duration clock);
 
+  // Sends one message, which is all of `text`, joined. Each piece ends with a whole character.
   void Send(std::initializer_list<std::string_view> text);
+  // From now on, a long message is sent as many short ones (S10).
+  void SplitLongMessages() { splits_ = true; }
   // `refill` is called before each write, and after WriteSoon(). It should send while has_room().
   std::function<void()> refill;
   void WriteSoon();
@@ -52,7 +60,9 @@ class Endpoint {
   static constexpr size_t kIdleReadBytes = 1 << 10;
 
   size_t next_read_bytes() const { return flowing_ ? kBytesAtOnce : kIdleReadBytes; }
+  bool is_backed_up() const { return unsent_.size() > 2 * kBytesAtOnce; }  // Then it is not read.
   kj::Promise<void> ReadSome();
+  void ReassureSlowSender(size_t bytes);
   void Answer(const Received& frame);
   void Send(Opcode opcode, std::initializer_list<std::string_view> parts);
   void CloseForFault(CloseCode code, std::string_view reason);
@@ -71,9 +81,14 @@ class Endpoint {
   bool flowing_ = false;  // The last read has filled its buffer.
   unsigned frames_in_a_row_ = 0;
   const absl::Time opened_ = host_.clock().Now();
-  absl::Time echoed_ = opened_;  // When the newest answered ping was sent.
+  absl::Time echoed_ = opened_;  // All that is still to be read was sent after this time.
+  std::optional<absl::Time> peer_clock_zero_;  // The peer's clock was 0 at this time, or later.
+  size_t unanswered_bytes_ = 0;                // Read since anything was last sent.
+  absl::Time unanswered_since_;                // When they became many.
 
+  bool splits_ = false;
   std::string unsent_, leaving_;
+  kj::TimePoint leaving_due_ = kj::origin<kj::TimePoint>();  // On the slowest line.
   PeerBuffers::Transfer inbound_, outbound_;
   kj::Own<kj::PromiseFulfiller<void>> wake_writer_, wake_reader_;
   kj::Promise<void> writing_ = nullptr, pinging_ = nullptr;

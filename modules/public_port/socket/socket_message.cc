@@ -80,6 +80,8 @@ class SocketMessageReader {
 
   void ReadHello() {
     out_.token = Text("token");
+    out_.parts = Flag("parts");
+    if (const uint64_t ms = Count("clock", kSocketIdMax)) out_.clock = absl::Milliseconds(ms);
     out_.session = Text("session");
     out_.connection = Count("connection", kProxyMax);
     if (out_.session.empty() && out_.connection == 0) return;

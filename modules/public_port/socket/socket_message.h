@@ -37,9 +37,9 @@ struct SocketRequestForm {
 inline constexpr char kMembersOfSocketCalls[] =
     "id path params timeout idempotencyKey failFast oldest retried";
 inline constexpr SocketRequestForm kSocketRequests[] = {
-    {SocketRequest::kHello, "hello", "token session connection"},
+    {SocketRequest::kHello, "hello", "token session connection parts clock"},
     {SocketRequest::kToken, "token", "token"},
-    {SocketRequest::kPing, "ping", ""},
+    {SocketRequest::kPing, "ping", "clock"},
     {SocketRequest::kSchema, "schema", "id"},
     {SocketRequest::kCall, "call", kMembersOfSocketCalls, "/actors/TYPE/KEY/METHOD"},
     {SocketRequest::kPublish, "publish", kMembersOfSocketCalls, "/topics/TYPE/NAME/METHOD"},
@@ -61,6 +61,8 @@ struct SocketMessage {
   std::string token;
   std::string session;
   uint64_t connection = 0;
+  bool parts = false;
+  std::optional<absl::Duration> clock;
 
   std::string params;  // A JSON object, or empty.
   std::optional<absl::Duration> timeout;

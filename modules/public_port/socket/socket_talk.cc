@@ -62,6 +62,8 @@ Task<void> SocketTalk::Take(const std::string& json) {
   if (!message.mistake.empty()) co_return self_.Refuse(message, Problem(400, message.mistake));
   if ((message.type == SocketRequest::kHello) != (self_.user == nullptr))
     co_return self_.Refuse(0, Problem(400, R"(expected {"type":"hello"} first, and only once)"));
+  if (message.parts) self_.endpoint.SplitLongMessages();
+  if (message.clock) self_.endpoint.NotePeerClock(*message.clock);
   auto done = Do(message).AsPromise().exclusiveJoin(KeepSayingWait());
   auto outcome = co_await Settled(done);
   if (!outcome.ok()) {

@@ -42,6 +42,9 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
       return false;
     auto made = PublicContext({chain_file_, *chain}, {key_file_, *key});
     if (!made.ok()) return made.status();
+    // A client sees nothing of a record before it has all of it. On a slow line, the usual 16 KiB
+    // would be a silence after which the client gives up.
+    SSL_CTX_set_max_send_fragment((*made)->ssl.get(), 4 << 10);
     if (const std::string why = current ? WhyWorse(**made, *current) : ""; !why.empty())
       return absl::InvalidArgumentError(chain_file_ + " " + why);
     loaded_ = *chain + *key;

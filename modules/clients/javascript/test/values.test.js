@@ -10,13 +10,12 @@ test("large integers and actors go to a node and come back", needsNodes, async (
   const client = new Client(cluster.urls);
   const alice = client.actor("Account", "alice");
   const jose = client.actor("account", "josé \\x41/1");
-  const most = 2n ** 64n - 1n;
-  assert.deepEqual(await alice.deposit({ amount: 2 ** 53 }), { balance: 2 ** 53 });
-  assert.deepEqual(await alice.deposit({ amount: most - 2n ** 53n }), { balance: most });
-  assert.deepEqual(await alice.transfer({ to: jose, amount: most - 2n }), { balance: 2 });
-  assert.deepEqual(await alice.transfer({ to: "Account/bob", amount: 2n }), { balance: 0 });
+  const most = 2 ** 53;
+  assert.deepEqual(await alice.deposit({ amount: most }), { balance: most });
+  assert.deepEqual(await alice.transfer({ to: jose, amount: most - 2 }), { balance: 2 });
+  assert.deepEqual(await alice.transfer({ to: "Account/bob", amount: 2 }), { balance: 0 });
   while ((await jose.balance()).balance === 0); // Transfers arrive a little later.
-  assert.deepEqual(await jose.balance(), { balance: most - 2n });
+  assert.deepEqual(await jose.balance(), { balance: most - 2 });
 });
 
 test("maps, sets, optionals, times and durations", needsNodes, async (parent) => {
@@ -35,7 +34,7 @@ test("maps, sets, optionals, times and durations", needsNodes, async (parent) =>
     const visits = [noon, new Date("0001-01-01T00:00:00Z"), new Date(-8.64e15)];
     const state = {
       reported: new Map([["__proto__", 1.5]]).set("17", -Infinity),
-      places: new Map([[2n ** 53n + 1n, { name: "hall", visits }]]).set(-1, { name: "", visits }),
+      places: new Map([[2n ** 53n + 1n, { name: "hall", visits }]]).set(-1n, { name: "", visits }),
       switches: new Map([[false, "boost"]]),
       outages: new Map([[noon, new Duration(-1001)]]).set(new Date(8.64e15), new Duration(Infinity)),
       peers: new Map(),
@@ -60,6 +59,17 @@ test("maps, sets, optionals, times and durations", needsNodes, async (parent) =>
     assert.equal(time - noon, 120_000);
   });
 
+  await parent.test("are joined by integers beyond 2^53 only where the schema says so", async () => {
+    const id = 2n ** 64n - 1n;
+    assert.deepEqual(await twin.square({ of: 3, id }), { square: 9, ids: [1n, id] });
+    const refused = (message) => ({ name: "RangeError", message });
+    await assert.rejects(twin.square({ of: 2 ** 30 }), refused(/field square: .* call has run/));
+    for (const of of [2 ** 60, 1e21, 2n ** 60n]) {
+      await assert.rejects(twin.square({ of }), refused(/field of: .*Troupe.bigint in the schema.$/));
+    }
+    await assert.rejects(twin.square({ id: 2 ** 60 }), refused(/field id: .* Pass a bigint/));
+  });
+
   await parent.test("that do not fit are refused", async () => {
     await assert.rejects(twin.later({ by: 30 }), /field by: expected a duration with its unit/);
     await assert.rejects(twin.later({ time: new Date("soon") }), /time: expected a valid Date/);
@@ -71,12 +81,7 @@ test("maps, sets, optionals, times and durations", needsNodes, async (parent) =>
 // The schemas are written as nodes write them.
 const nullable = (schema) => ({ anyOf: [schema, { type: "null" }] });
 const ref = { type: ["string", "null"], pattern: "^[^/]+/", description: "TYPE/KEY of an actor" };
-const long = {
-  anyOf: [
-    { type: "integer", format: "int64" },
-    { type: "string", format: "int64" },
-  ],
-};
+const long = { $ref: "#/c/s/Int64", "x-troupe-bigint": true };
 const number = { anyOf: [{ type: "number" }, { enum: ["NaN", "Infinity", "-Infinity"] }] };
 const point = { type: "object", properties: { x: long, next: nullable({ $ref: "#/c/s/Point" }) } };
 const results = {
@@ -106,7 +111,7 @@ test("every kind of result has its type", () => {
       data: Uint8Array.of(0, 255),
       numbers: [1.5, -Infinity],
       colour: "red",
-      point: { x: -9007199254740993n, next: { x: 1, next: null } },
+      point: { x: -9007199254740993n, next: { x: 1n, next: null } },
       owner: { type: "Account", key: "jos%c3%a9%2F1" },
       nobody: null,
     },

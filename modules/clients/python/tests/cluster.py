@@ -43,7 +43,13 @@ def free_ports(count: int) -> list:
 class Cluster:
     """Nodes of one program. Use it in a `with` statement."""
 
-    def __init__(self, name: str, nodes: int = 1, certs: str = "", patient: bool = True) -> None:
+    def __init__(
+        self, name: str, nodes: int = 1, certs: str = "", patient: bool = True, public: tuple = ()
+    ) -> None:
+        """With the settings in `public`, the nodes also have public ports, at `public_urls`."""
+        self._public = public
+        self._public_ports = free_ports(nodes if public else 0)
+        self.public_urls = [f"http://127.0.0.1:{port}" for port in self._public_ports]
         self._patient = patient
         self._program = program(name)
         self._certs = certs
@@ -60,6 +66,8 @@ class Cluster:
         if self._patient:
             # Busy machines do not cause false alarms, and killed nodes are noticed at once.
             command += ["--profile", "ci", "--scale", "4", "--trust-refused"]
+        if self._public:
+            command += [*self._public, "--public-listen", f"127.0.0.1:{self._public_ports[i]}"]
         if self._certs:
             command += ["--certs", f"{self._certs}/node"]
         # Nodes refuse variables such as NODE_BIN, which are not settings of theirs.

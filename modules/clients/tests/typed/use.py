@@ -38,7 +38,6 @@ def plain_values(twin: Twin, now: datetime) -> None:
     twin.put(twin={"reported": {"heat": 1.5}, "tags": {"a"}, "peers": {twin: None}, "seen": now})
     assert_type(twin.later(time=now, by=timedelta(1), times=None).time, datetime)
     got = twin.get().twin
-    assert got is not None
     twin.put(twin={"places": got.places, "modes": got.modes, "peers": got.peers})
     assert_type(got.reported, Dict[str, float])
     assert_type(got.places[1].visits, List[datetime])

@@ -6,7 +6,7 @@ import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Ledger } from "./ledger.mjs";
-import { Plaza, many, until } from "./plaza.mjs";
+import { Plaza, many, slowdown, until } from "./plaza.mjs";
 
 test("a ledger holds through a freeze and a kill", async (t) => {
   const plaza = await Plaza.start(t);
@@ -33,6 +33,23 @@ test("a ledger holds behind a balancer that breaks connections and keeps a drain
   await ledger.check();
 });
 
+// Returns the URL of a proxy. `serve` gets each connection.
+async function proxy(serve) {
+  const server = createServer((client) => serve(client.on("error", () => {}).unref()));
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return `ws://127.0.0.1:${server.address().port}`;
+}
+
+// Passes 400 kbit/s.
+async function* slowly(source) {
+  for await (const chunk of source) {
+    for (let at = 0; at < chunk.length; at += 2_000) {
+      yield chunk.subarray(at, at + 2_000);
+      await setTimeout(Math.min(chunk.length - at, 2_000) / 50);
+    }
+  }
+}
+
 test("with one node", { concurrency: true }, async (t) => {
   const plaza = await Plaza.start(t, { nodes: 1 });
   const leeway = 5;
@@ -40,7 +57,9 @@ test("with one node", { concurrency: true }, async (t) => {
     async "values and errors are those of HTTP"() {
       const client = plaza.login("ann");
       const stall = client.actor("Stall", "ann");
-      assert.deepEqual(await stall.add({ by: 2n ** 60n }), { value: 2n ** 60n });
+      const [huge, next] = [stall.add({ by: 2n ** 60n }), stall.add({ by: 2 ** 53 })];
+      await assert.rejects(huge, { name: "RangeError" });
+      assert.deepEqual(await next, { value: 2 ** 53 });
       assert.equal((await stall.big({ bytes: 1e6 })).text.length, 1e6);
       await assert.rejects(stall.refuse({ text: "nö" }), { kind: "failed", value: { why: "nö" } });
       await assert.rejects(stall.add({ bye: 1 }), { kind: "refused", status: 400 });
@@ -120,6 +139,63 @@ test("with one node", { concurrency: true }, async (t) => {
       await hear("hal joins");
       client.close();
       await Promise.all([ended, hear("hal leaves")]);
+    },
+
+    async "a long answer and a long request pass a slow line"() {
+      const urls = await proxy((client) => {
+        pipeline(client, slowly, connect(plaza.ports[0], "127.0.0.1"), slowly, client, () => {});
+      });
+      // Without parts and `wait`, each attempt is given up until the patience has doubled enough.
+      let drops = 0;
+      const onState = (state) => (drops += state === "connecting");
+      const stall = plaza.login("kim", { urls, onState }).actor("Stall", "kim");
+      await stall.value();
+      drops = 0;
+      assert.equal((await stall.big({ bytes: 100_000 })).text.length, 100_000);
+      await stall.say({ topic: "slow", text: "x".repeat(170_000) });
+      assert.ok(drops <= 1, "a busy machine may cause one, but each message would");
+    },
+
+    async "a client tries a balancer again quickly while that chooses a frozen node"() {
+      let freeze, cut;
+      const attempts = [];
+      const urls = await proxy((client) => {
+        if (freeze && attempts.push(performance.now()) <= 4) return;
+        const node = connect(plaza.ports[0], "127.0.0.1").on("error", () => {});
+        client.pipe(node).pipe(client);
+        client.on("close", () => node.destroy());
+        cut = () => node.unpipe(client);
+      });
+      const stall = plaza.login("lou", { urls }).actor("Stall", "lou");
+      await stall.value();
+      await setTimeout(3_000); // The client measures the round trip.
+      freeze = true;
+      cut();
+      assert.deepEqual(await stall.add({ by: 1 }), { value: 1 });
+      assert.ok(attempts[4] - attempts[0] < 3_500 * slowdown, "the usual patience takes 4 s");
+    },
+
+    async "one client signs in, and changes its user"() {
+      const client = plaza.login("", { token: undefined });
+      await assert.rejects(client.actor("Stall", "max").add(), { status: 401 });
+      for (const user of ["max", "ned"]) {
+        client.setToken(async (anonymous) => {
+          await assert.rejects(anonymous.actor("Stall", user).add(), { status: 401 });
+          return plaza.token(user);
+        });
+        assert.deepEqual(await client.actor("Stall", user).add({ by: 1 }), { value: 1 });
+        assert.equal(client.user, user);
+      }
+    },
+
+    async "a wrong token or origin fails at once, and says why"() {
+      let asked = 0;
+      const forger = plaza.login("oz", { token: () => `${plaza.token("oz")}${++asked}` });
+      await assert.rejects(forger.actor("Stall", "oz").add(), { reason: "bad-token" });
+      assert.equal(asked, 1);
+      const options = { token: (anonymous) => anonymous.actor("Stall", "oz").add() };
+      const foreign = plaza.login("oz", { ...options, origin: "http://localhost:5173" });
+      await assert.rejects(foreign.actor("Stall", "oz").add(), { message: /public-origins/ });
     },
 
     async "a call says why there is no connection"() {

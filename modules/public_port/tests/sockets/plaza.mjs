@@ -53,8 +53,13 @@ export class Plaza {
     return `${text}.${createHmac("sha256", this.#secret).update(text).digest("base64url")}`;
   }
 
-  login(user, { urls = this.urls, ...options } = {}) {
-    const usual = { token: this.token(user), WebSocket: this.#WebSocket };
+  login(user, { urls = this.urls, origin, ...options } = {}) {
+    class OfPage extends WebSocket {
+      constructor(url) {
+        super(url, { origin });
+      }
+    }
+    const usual = { token: this.token(user), WebSocket: origin ? OfPage : this.#WebSocket };
     this.#clients.push(new SocketClient(urls, { ...usual, ...options }));
     return this.#clients.at(-1);
   }

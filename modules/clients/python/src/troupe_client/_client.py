@@ -14,18 +14,21 @@ from urllib.parse import quote
 from ._actor import Actor, Named, bytes_of
 from ._errors import CallFailed, DeclaredError, TroupeError, declared_error
 from ._io import AsyncIo, BlockingIo, run
-from ._nodes import Nodes
+from ._nodes import Nodes, Request
 from ._schema import Record, Schema
+from ._tokens import AsyncToken, Token, Tokens
 from ._topics import Feed, Message
 
+_TIMEOUT_DEFAULT = 30.0
 _TIMEOUT_MAX = 300.0  # Nodes allow no more.
 
 
 class _Client:
     """What Client and AsyncClient have in common."""
 
-    def __init__(self, nodes: Nodes, timeout: float) -> None:
-        self._timeout = _checked(timeout)
+    def __init__(self, nodes: Nodes, timeout: Optional[float]) -> None:
+        self._timeout = _TIMEOUT_DEFAULT if timeout is None else _checked(timeout)
+        self._is_patient = timeout is None
         self._nodes = nodes
         self._schema: Optional[Schema] = None
 
@@ -56,8 +59,10 @@ class _Client:
         once = idempotency_key or uuid.uuid4().hex
         headers = {} if known.read_only else {"Idempotency-Key": once}
         path = f"{_path(area, type, key)}/{quote(name)}"
+        patient = self._is_patient and timeout is None
+        request = Request("POST", path, deadline, headers, body.encode(), patient)
         try:
-            answer = await self._nodes.ask("POST", path, headers, body.encode(), deadline)
+            answer = await self._nodes.ask(request)
         except CallFailed as e:
             if "error" not in e._problem:
                 raise
@@ -81,6 +86,8 @@ class _Client:
         schema = self._schema
         if schema is not None and schema.has(area, type, method):
             return schema
+        if self._nodes.tokens.is_asking:
+            return await self._load_schema(deadline)
         async with self._nodes.io.lock:
             if self._schema is schema:  # Else another call has got it in the meantime.
                 self._schema = await self._load_schema(deadline)
@@ -88,7 +95,7 @@ class _Client:
             return self._schema
 
     async def _load_schema(self, deadline: float) -> Schema:
-        answer = await self._nodes.ask("GET", "/openapi.json", {}, b"", deadline)
+        answer = await self._nodes.ask(Request("GET", "/openapi.json", deadline))
         return Schema(answer, self._start)
 
     async def _feed(self, type: str, key: str, after: str) -> Feed:
@@ -117,19 +124,25 @@ class Client(_Client):
     def __init__(
         self,
         *nodes: str,
-        timeout: float = 30,
-        token: Optional[str] = None,
+        timeout: Optional[float] = None,
+        token: Token = None,
         certs: Optional[str] = None,
         fail_fast: bool = False,
     ) -> None:
         """`nodes` are the URLs of one or more nodes of one cluster.
 
-        `timeout` is the time limit of a call in seconds, at most 300. `token` is for clusters with
-        permissions. `certs` is a folder with the files ca.crt, tls.crt and tls.key, for nodes with
-        certificates. With `fail_fast`, a call raises Overloaded instead of waiting for its turn at
-        an overloaded node.
+        `timeout` is the time limit of a call in seconds, at most 300. By default, the answer must
+        begin within 30 seconds, and may then take as long as the line needs.
+
+        `token` says who calls. If it is a function, the client keeps what that returns, and asks
+        again shortly before the token expires, or if a node refuses it. The function may sign in
+        through this client: its own calls are anonymous.
+
+        `certs` is a folder with the files ca.crt, tls.crt and tls.key, for nodes with certificates.
+        With `fail_fast`, a call raises Overloaded instead of waiting for its turn at an overloaded
+        node.
         """
-        super().__init__(Nodes(nodes, BlockingIo(), token, certs, fail_fast), timeout)
+        super().__init__(Nodes(nodes, BlockingIo(), Tokens(token), certs, fail_fast), timeout)
 
     def topic(self, type: str, name: str, *, after: str = "") -> Any:
         """Returns a `Topic`. `after` is the id of the last message that was read before."""
@@ -162,13 +175,13 @@ class AsyncClient(_Client):
     def __init__(
         self,
         *nodes: str,
-        timeout: float = 30,
-        token: Optional[str] = None,
+        timeout: Optional[float] = None,
+        token: AsyncToken = None,
         certs: Optional[str] = None,
         fail_fast: bool = False,
     ) -> None:
-        """See Client."""
-        super().__init__(Nodes(nodes, AsyncIo(), token, certs, fail_fast), timeout)
+        """See Client. `token` may also be a coroutine function."""
+        super().__init__(Nodes(nodes, AsyncIo(), Tokens(token), certs, fail_fast), timeout)
 
     def topic(self, type: str, name: str, *, after: str = "") -> Any:
         """Returns an `AsyncTopic`. `after` is the id of the last message that was read before."""
@@ -186,6 +199,8 @@ class AsyncClient(_Client):
         await self.close()
 
     async def _start(self, *call: Any) -> Any:
+        if self._nodes.tokens.is_asking:
+            return await self._call(*call)
         async with cast(AsyncIo, self._nodes.io).turns:
             return await self._call(*call)
 

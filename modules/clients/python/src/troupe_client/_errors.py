@@ -19,6 +19,11 @@ class TroupeError(Exception):
         self.status = status
         self._problem: Dict[str, Any] = {}  # The answer, if it is from a node.
 
+    @property
+    def reason(self) -> Optional[str]:
+        """Why a public port has refused, such as "bad-token" or "expired-token"."""
+        return self._problem.get("reason")
+
 
 class BadRequest(TroupeError):
     """The call does not fit the schema, or a proxy has refused it. The call had no effect."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Dict, Optional
+import time
+from typing import Dict, List, Optional
 
 from ._io import Stream
 
@@ -76,12 +77,15 @@ class Connection:
                 await self._line()  # The end of the chunk.
         return piece
 
-    async def body(self) -> bytes:
-        """Returns the rest of the body."""
-        pieces = []
-        while piece := await self.piece():
+    async def body(self, silence: Optional[float] = None) -> bytes:
+        """Returns the rest of the body. `silence` replaces the deadline by a limit for each piece."""
+        pieces: List[bytes] = []
+        while True:
+            if silence is not None and (self._left != 0 or self._chunked):
+                self.stream.expire_at(time.monotonic() + silence)
+            if not (piece := await self.piece()):
+                return b"".join(pieces)
             pieces.append(piece)
-        return b"".join(pieces)
 
     async def _line(self) -> bytes:
         while (end := self._received.find(b"\n")) < 0:

@@ -112,6 +112,7 @@ class BlockingIo:
 
     def __init__(self) -> None:
         self.lock = BlockingLock()
+        self.token_lock = BlockingLock()
 
     async def connect(
         self, host: str, port: int, tls: Optional[ssl.SSLContext], tls_name: str, deadline: float
@@ -197,6 +198,10 @@ class AsyncIo:
     @cached_property
     def lock(self) -> asyncio.Lock:
         """Made when it is first used, because it then belongs to the running event loop."""
+        return asyncio.Lock()
+
+    @cached_property
+    def token_lock(self) -> asyncio.Lock:
         return asyncio.Lock()
 
     @cached_property

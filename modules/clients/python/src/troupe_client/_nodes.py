@@ -10,14 +10,16 @@ import ssl
 import threading
 import time
 import weakref
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence, Set, Tuple, TypeVar
 from urllib.parse import urlsplit
 
-from ._errors import NoAnswer, Overloaded, TroupeError, error_of, object_in
+from ._errors import NoAnswer, NotAllowed, Overloaded, TroupeError, error_of, object_in
 from ._http import Connection
 from ._io import Io
 from ._silence import Patience, first_answer
+from ._tokens import Tokens, claims_of
 
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is retried.
@@ -25,6 +27,9 @@ _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which clu
 # How long a silent node may take to say that it is ready. It gets the longer time if another has
 # just failed to, because the network or the client itself may be slow.
 _READY_SECONDS = (0.3, 1.0)
+_FULL_LINE_SECONDS = 4.0  # The same while this client's large requests or answers may fill the line.
+_STALLED_SECONDS = 10.0  # How long an answer may stop in its middle.
+_TOKEN_PAUSE_SECONDS = 3.0  # The longest pause before the token function is asked again.
 _LATE_SECONDS = 0.3  # An answer may be so late, so that the node can say who was slow.
 _SLOW_SECONDS = 2.0  # What counts as "just".
 _GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enough to replace it.
@@ -54,6 +59,20 @@ class Node:
         self.idle: List[Tuple[float, Connection]] = []  # With the time since when it is idle.
 
 
+@dataclass
+class Request:
+    """A request, through all its attempts."""
+
+    method: str
+    path: str
+    deadline: float  # By time.monotonic().
+    headers: Dict[str, str] = field(default_factory=dict)
+    body: bytes = b""
+    patient: bool = False  # An answer that begins by the deadline may take longer.
+    token: str = ""
+    may_have_run: bool = False  # An attempt has had no certain outcome.
+
+
 class Nodes:
     """The nodes of a cluster. Thread-safe.
 
@@ -65,19 +84,17 @@ class Nodes:
         self,
         urls: Sequence[str],
         io: Io,
-        token: Optional[str],
+        tokens: Tokens,
         certs: Optional[str],
         fail_fast: bool = False,
     ) -> None:
         if not urls:
             raise ValueError("expected the URL of at least one node")
-        if token is not None and not re.fullmatch("[!-~]+", token):
-            raise ValueError("token: expected printable ASCII characters without spaces")
+        self.tokens = tokens
         self._io = io
         self._fail_fast = fail_fast
         self._nodes = [Node(url, certs) for url in urls]
         self._at = random.randrange(len(urls))
-        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._tls: Optional[ssl.SSLContext] = None
         if any(node.url.startswith("https") for node in self._nodes):
             self._tls = _tls_context(certs)
@@ -86,6 +103,8 @@ class Nodes:
         self._closed = False
         self._lock = threading.Lock()  # Never held while waiting.
         self._cluster = ""  # The id of the cluster, once it is known.
+        self._is_public = False  # The URLs lead to public ports.
+        self._downloads: Set[Connection] = set()  # Their answers have begun to arrive.
         self._members: Set[Node] = set()  # The nodes that are known to have been in the cluster.
         self._left: Set[str] = set()  # The clusters that the client has taken to have ended.
         self._doubted: Optional[float] = None  # When a node said that it is in another cluster.
@@ -103,13 +122,11 @@ class Nodes:
     def closed(self) -> bool:
         return self._closed
 
-    async def ask(
-        self, method: str, path: str, headers: Dict[str, str], body: bytes, deadline: float
-    ) -> Dict[str, Any]:
+    async def ask(self, request: Request) -> Dict[str, Any]:
         """Sends a request until a node answers it, and returns the answer.
 
         It may take effect more than once, unless it only reads or has an idempotency key. Raises
-        the error in the answer, or NoAnswer after the deadline (time.monotonic()).
+        the error in the answer, or NoAnswer after the deadline.
         """
         sent = 0
 
@@ -117,30 +134,33 @@ class Nodes:
             nonlocal sent
             sent += 1
             try:
-                return await self._ask(node, method, path, headers, body, deadline + _LATE_SECONDS)
+                return await self._ask(node, request, request.deadline + _LATE_SECONDS)
+            except (NoAnswer, OSError):
+                request.may_have_run |= request.method == "POST"
+                raise
             except TroupeError as e:
-                if sent == 1 or e._problem or isinstance(e, NoAnswer):
+                if sent == 1 or e._problem:
                     raise
                 # A proxy that refuses now does not know what became of the earlier attempts.
                 raise NoAnswer(e.detail, e.status) from None
 
-        return await self._retry(attempt, deadline, self._fail_fast)
+        return await self._with_token(request, attempt, self._fail_fast)
 
-    async def stream(self, path: str, headers: Dict[str, str], deadline: float) -> Connection:
+    async def stream(self, request: Request) -> Connection:
         """Reads a path until a node answers. Returns the connection, which then has the answer.
 
         The caller drops the connection. Raises what ask() raises.
         """
 
         async def attempt(node: Node) -> Connection:
-            connection = await self._send(node, "GET", path, headers, b"", deadline)
+            connection = await self._send(node, request, request.deadline)
             status = connection.status
             if status != 200 or not connection.content_type.startswith(b"text/event-stream"):
-                raise error_of(node.url, status, await self._body(node, connection))
+                raise error_of(node.url, status, await self._body(node, connection, request))
             connection.stream.expire_at(None)
             return connection
 
-        return await self._retry(attempt, deadline)
+        return await self._with_token(request, attempt, fail_fast=False)
 
     def owns(self, connection: Connection) -> bool:
         """Returns False if the connection was dropped, or belongs to the parent process."""
@@ -176,11 +196,12 @@ class Nodes:
             node.idle = []
         for connection in inherited.values():
             connection.stream.abandon()
+        self._downloads = set()
         self._lock = threading.Lock()
         self._io = type(self._io)()
         self._pid = os.getpid()
 
-    async def _find_cluster(self, patience: float, deadline: float) -> None:
+    async def _find_cluster(self, patience: float, deadline: float, token: str) -> None:
         """Asks the nodes in which cluster they are (docs/protocol.md P1.11)."""
         answers: Dict[Node, Any] = {}
         errors = []
@@ -191,7 +212,8 @@ class Nodes:
             now = time.monotonic()
             limit = now + min(patience, (deadline - now) / 2)  # Leaves time for the call.
             try:
-                answers[node] = await self._ask(node, "GET", _IDENTITY, {}, b"", limit)
+                request = Request("GET", _IDENTITY, limit, token=token)
+                answers[node] = await self._ask(node, request, limit)
             except (TroupeError, OSError) as e:
                 errors.append(e)
                 continue
@@ -226,38 +248,70 @@ class Nodes:
         if self._cluster not in ("", cluster):
             _LOG.warning("cluster %s has ended; the client goes on with %s", self._cluster, cluster)
             self._left.add(self._cluster)
+        self._is_public = answers[node].get("public") is True
         self._members = {n for n in self._nodes if n in answers or n.authority in addresses}
         self._at, self._doubted, self._cluster = self._nodes.index(node), None, cluster
 
-    async def _ask(
-        self,
-        node: Node,
-        method: str,
-        path: str,
-        headers: Dict[str, str],
-        body: bytes,
-        deadline: float,
-    ) -> Dict[str, Any]:
-        connection = await self._send(node, method, path, headers, body, deadline)
+    async def _ask(self, node: Node, request: Request, deadline: float) -> Dict[str, Any]:
+        connection = await self._send(node, request, deadline)
         status = connection.status
-        answer = await self._body(node, connection)
-        if status != 200 or (found := object_in(answer, *_MEMBERS.get(path, ()))) is None:
+        answer = await self._body(node, connection, request)
+        if status != 200 or (found := object_in(answer, *_MEMBERS.get(request.path, ()))) is None:
             raise error_of(node.url, status, answer)
         return found
 
-    async def _body(self, node: Node, connection: Connection) -> bytes:
+    async def _body(self, node: Node, connection: Connection, request: Request) -> bytes:
         """Reads the rest of an answer, and frees its connection."""
+        self._downloads.add(connection)
         try:
-            answer = await connection.body()
+            answer = await connection.body(_STALLED_SECONDS if request.patient else None)
         except BaseException:
             self.drop(connection)
             raise
+        finally:
+            self._downloads.discard(connection)
         self._put_back(node, connection)
         return answer
 
-    async def _retry(
-        self, attempt: Callable[[Node], Awaitable[T]], deadline: float, fail_fast: bool = False
+    async def _with_token(
+        self, request: Request, attempt: Callable[[Node], Awaitable[T]], fail_fast: bool
     ) -> T:
+        """Retries a request, with a new token if a node refuses the old one."""
+        is_over = _by_wall_clock(request.deadline)
+        request.token = await self.tokens.get(self.io)
+        pause = 0.0
+        while True:
+            try:
+                return await self._retry(request, attempt, fail_fast)
+            except NotAllowed as e:
+                if e.status != 401 or not e._problem:
+                    raise
+                refusal = e
+            try:
+                old = request.token
+                self.tokens.on_refused(old)
+                # A login library may return an expired token from its cache for a while.
+                may_pass = pause == 0 or refusal.reason == "expired-token"
+                in_time = time.monotonic() + pause < request.deadline
+                if not (self.tokens.can_renew and may_pass and in_time):
+                    raise refusal
+                await self.io.sleep(pause)
+                pause = min(2 * pause + 0.1, _TOKEN_PAUSE_SECONDS)
+                request.token = await self.tokens.get(self.io)
+                # At a public port, an idempotency key belongs to the user. Elsewhere it may belong
+                # to the token, and the call would run again.
+                same_user = claims_of(old).get("sub") == claims_of(request.token).get("sub")
+                if is_over() or (request.may_have_run and not (self._is_public and same_user)):
+                    raise refusal
+            except Exception as e:
+                if request.may_have_run:
+                    raise NoAnswer(f"the call may have run; then: {e}") from e
+                raise
+
+    async def _retry(
+        self, request: Request, attempt: Callable[[Node], Awaitable[T]], fail_fast: bool
+    ) -> T:
+        deadline = request.deadline
         pause, pause_max = _PAUSE_SECONDS
         tried = 0
         is_over = _by_wall_clock(deadline)
@@ -270,7 +324,7 @@ class Nodes:
             error: TroupeError
             try:
                 if not self._cluster or self._doubted is not None:
-                    await self._find_cluster(tried * _IDENTITY_SECONDS, deadline)
+                    await self._find_cluster(tried * _IDENTITY_SECONDS, deadline, request.token)
                     node = self._nodes[self._at]
                     if is_over():
                         raise TimeoutError("timed out")
@@ -302,32 +356,25 @@ class Nodes:
                 raise error
             pause = min(2 * pause, pause_max)
 
-    async def _send(
-        self,
-        node: Node,
-        method: str,
-        path: str,
-        headers: Dict[str, str],
-        body: bytes,
-        deadline: float,
-    ) -> Connection:
+    async def _send(self, node: Node, request: Request, deadline: float) -> Connection:
         """Sends a request. Returns a connection on which the head of the answer has arrived."""
         used: List[Connection] = []
         is_over = _by_wall_clock(deadline)
 
         async def send(idle: Optional[Connection] = None) -> Connection:
+            request.may_have_run |= bool(used) and request.method == "POST"
             used.append(idle or await self._connect(node, deadline))
             if is_over():
                 raise TimeoutError("timed out")
-            await used[-1].send(self._text(node, method, path, headers, body, deadline), deadline)
+            await used[-1].send(self._text(node, request, deadline), deadline)
             return used[-1]
 
         check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
         try:
-            original = await send(self._take(node))
-            patience = self._patience.seconds(path, len(body))
-            answered, seconds = await first_answer(original, patience, send, check)
-            self._patience.learn(path, seconds)
+            with self._patience.waiting(request.path, len(request.body)) as patience:
+                original = await send(self._take(node))
+                answered, seconds = await first_answer(original, patience, send, check)
+            self._patience.learn(request.path, seconds)
             used.remove(answered)
             if answered is not original:  # The idle connections may be forgotten, too.
                 used.extend(connection for _, connection in self._take_all(node))
@@ -336,31 +383,28 @@ class Nodes:
             for connection in used:
                 self.drop(connection)
 
-    def _text(
-        self,
-        node: Node,
-        method: str,
-        path: str,
-        headers: Dict[str, str],
-        body: bytes,
-        deadline: float,
-    ) -> bytes:
+    def _text(self, node: Node, request: Request, deadline: float) -> bytes:
+        method, path, body = request.method, request.path, request.body
         lines = [f"{method} {node.prefix}{path} HTTP/1.1", f"Host: {node.authority}"]
         if path != _IDENTITY:
             lines.append(f"Troupe-Cluster: {self._cluster}")
+        if request.token:
+            lines.append(f"Authorization: Bearer {request.token}")
         if method != "GET":
+            left = max(deadline - _LATE_SECONDS - time.monotonic(), 0.001)
             lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
-            if not self._fail_fast:
-                left = max(deadline - _LATE_SECONDS - time.monotonic(), 0.001)
-                lines.append(f"Request-Timeout: {left:.3f}")
-        lines += [f"{name}: {value}" for name, value in {**self._headers, **headers}.items()]
+            lines.append(f"Request-Timeout: {left:.3f}")
+            if self._fail_fast:
+                lines.append("Troupe-Fail-Fast: true")
+        lines += [f"{name}: {value}" for name, value in request.headers.items()]
         return "\r\n".join(lines).encode() + b"\r\n\r\n" + body
 
     async def _check(self, node: Node, deadline: float) -> None:
         """Raises OSError if a node that does not answer is not just waiting for a slow method."""
         now = time.monotonic()
         try:
-            patience = _READY_SECONDS[now < self._slow_until]
+            is_full = self._downloads or self._patience.has_large_requests
+            patience = _FULL_LINE_SECONDS if is_full else _READY_SECONDS[now < self._slow_until]
             await self._ask_if_ready(node, min(now + patience, deadline))
         except OSError:
             self._slow_until = time.monotonic() + _SLOW_SECONDS

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import time
-from contextlib import suppress
-from typing import Awaitable, Callable, Dict, Optional, Tuple
+from contextlib import contextmanager, suppress
+from typing import Awaitable, Callable, Dict, Iterator, Optional, Tuple
 
 from ._errors import is_passing
 from ._http import Connection
 
 _COPY_SECONDS = 1.0  # The least silence before a copy of a request is sent.
-_COPY_GROWTH = 4  # Further copies follow after 4 s, 16 s and so on.
-_BYTES_PER_SECOND = 100_000  # A large request gets the time that a slow network needs.
+_COPY_GROWTH = 2  # Further copies follow after 2 s, 4 s and so on.
+# A large request first gets the time that a slow line needs, and less once one has been fast.
+_BYTES_PER_SECOND = (8_000.0, 100_000.0)
+_SMALL_BYTES = 2_048  # What is smaller does not fill a line.
 _CHECK_SECONDS = (0.2, 1.0)  # The first and the longest wait before the node is checked.
 _TURN_SECONDS = 0.02  # Several connections are watched in turn.
-_GRACE_SECONDS = 0.3  # How long the error of a copy waits for the answer to the original.
+# How long the error of a copy waits for the answer to the original, which may be on a slow line.
+_GRACE_SECONDS = 2.0
 
 
 class Patience:
@@ -22,10 +25,29 @@ class Patience:
 
     def __init__(self) -> None:
         self._seconds: Dict[str, float] = {}
+        self._bytes_per_second = _BYTES_PER_SECOND[0]
+        self._large: Dict[object, int] = {}  # The sizes of large requests that are not answered yet.
 
-    def seconds(self, path: str, body_bytes: int) -> float:
-        usual = self._seconds.get(_without_key(path), 0)
-        return max(usual, _COPY_SECONDS) + body_bytes / _BYTES_PER_SECOND
+    @property
+    def has_large_requests(self) -> bool:
+        return bool(self._large)
+
+    @contextmanager
+    def waiting(self, path: str, body_bytes: int) -> Iterator[float]:
+        """Gives the seconds after which a copy is sent. Must last until the answer begins."""
+        usual = max(self._seconds.get(_without_key(path), 0), _COPY_SECONDS)
+        if body_bytes <= _SMALL_BYTES:
+            yield usual
+            return
+        request, started = object(), time.monotonic()
+        self._large[request] = body_bytes
+        try:
+            yield usual + sum(self._large.copy().values()) / self._bytes_per_second
+        finally:
+            del self._large[request]
+        least, most = _BYTES_PER_SECOND
+        measured = body_bytes / max(time.monotonic() - started, 0.001)
+        self._bytes_per_second = min(max(measured / 2, least), most)
 
     def learn(self, path: str, answer_seconds: float) -> None:
         method = _without_key(path)

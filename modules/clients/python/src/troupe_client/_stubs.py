@@ -181,8 +181,6 @@ class _Module:
             lines = []
             for field, one in kind.fields.items():
                 hint = self._received(one, _within(place, field), flavour)
-                if one.kind == "struct" and one.name:  # A group has no name, and is always there.
-                    hint = f"_t.Optional[{hint}]"
                 lines.append(f"{python_name(field, 'get', 'items', 'keys', 'values')}: {hint}")
             self._class(self._names[what], "_troupe.Record", lines)
         return self._names[what]

@@ -10,7 +10,7 @@ from typing import Any, Callable, Deque, Optional
 
 from ._errors import TroupeError
 from ._http import Connection
-from ._nodes import Nodes
+from ._nodes import Nodes, Request
 from ._schema import Record
 
 _QUIET_SECONDS = 20.0  # Nodes send something at least every 15 s.
@@ -23,12 +23,14 @@ class Message:
 
     `name` is the name of the message's method, and `params` is a Record with its parameters. A
     message named "missed" says that the topic no longer had `params.count` messages. `id` is the
-    place of the message in the topic.
+    place of the message in the topic. `user` has published it through a public port, and is "" for
+    an anonymous user, or None for the service.
     """
 
     name: str
     params: Any
     id: str
+    user: Optional[str] = None
 
 
 class Feed:
@@ -59,7 +61,7 @@ class Feed:
             headers["Last-Event-ID"] = self._after
         deadline = time.monotonic() + self._timeout
         self._text = b""
-        self._connection = await self._nodes.stream(self._path, headers, deadline)
+        self._connection = await self._nodes.stream(Request("GET", self._path, deadline, headers))
 
     async def next(self) -> Optional[Message]:
         """Returns the next message, or None if the client was closed."""
@@ -98,8 +100,10 @@ class Feed:
                 name, _, value = line.partition(": ")
                 fields[name] = value
             self._after = fields.get("id", self._after)
-            if "data" in fields:
+            # After "troupe-end", the next request renews the token, or says why not.
+            if "data" in fields and fields.get("event") != "troupe-end":
                 name = fields.get("event", "message")
                 params = self._read(name, json.loads(fields["data"]))
-                self._messages.append(Message(name, params, self._after))
+                user = json.loads(fields.get("user", "null"))
+                self._messages.append(Message(name, params, self._after, user))
 
