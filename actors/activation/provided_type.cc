@@ -1,17 +1,10 @@
 #include "troupe/actors/provided_type.h"
 
-#include <cxxabi.h>
-
-#include <cstdlib>
-#include <memory>
+#include "troupe/runtime/type_name.h"
 
 namespace troupe {
 
-std::string ProvidedType::Name() const {
-  const std::unique_ptr<char, decltype(&std::free)> demangled(
-      abi::__cxa_demangle(id->name(), nullptr, nullptr, nullptr), &std::free);
-  return demangled != nullptr ? demangled.get() : id->name();
-}
+std::string ProvidedType::Name() const { return TypeName(*id); }
 
 std::vector<ProvidedType>& internal::UsedTypes() {
   static auto* const types = new std::vector<ProvidedType>;

@@ -1,13 +1,12 @@
 #include "troupe/workflows/workflow.h"
 
-#include <cxxabi.h>
-
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/handoff.h"
+#include "troupe/runtime/type_name.h"
 
 namespace troupe {
 namespace {
@@ -128,9 +127,7 @@ bool workflows::IsCancelled(const kj::Exception& error) {
 }
 
 void workflows::ThrowOtherClass(const std::type_info& wanted) {
-  const std::unique_ptr<char, void (*)(void*)> name(
-      abi::__cxa_demangle(wanted.name(), nullptr, nullptr, nullptr), std::free);
-  Throw(Failed(absl::StrCat("a step takes a ", name ? name.get() : wanted.name(),
+  Throw(Failed(absl::StrCat("a step takes a ", TypeName(wanted),
                             ", which is not the class of the workflow's actor")));
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/type_name.h"
 
 namespace troupe::testing {
 namespace {
@@ -28,10 +29,8 @@ bool ComesOfFaults(const kj::Exception& error) {
 }
 
 std::string ClassOfCurrentException() {
-  const char* mangled = abi::__cxa_current_exception_type()->name();
-  const std::unique_ptr<char, void (*)(void*)> name(
-      abi::__cxa_demangle(mangled, nullptr, nullptr, nullptr), &std::free);
-  return absl::StrReplaceAll(name ? name.get() : mangled, {{"(anonymous namespace)::", ""}});
+  return absl::StrReplaceAll(TypeName(*abi::__cxa_current_exception_type()),
+                             {{"(anonymous namespace)::", ""}});
 }
 
 // Returns the longest part of a message without numbers and quoted names, which differ among runs.
