@@ -19,6 +19,7 @@
 #include "troupe/actors/node/node_troubles.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/primary_mover.h"
+#include "troupe/actors/node/readiness_source.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/node/watchdog.h"
 #include "troupe/actors/node/worker_requests.h"
@@ -29,6 +30,7 @@
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/tasks.h"
 #include "troupe/runtime/tls/certificate_notices.h"
+#include "troupe/runtime/tls/security.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe {
@@ -368,7 +370,17 @@ std::string Node::Impl::WhyNotReady() const {
   if (node->state == NodeState::kLeft) return "this node has left the cluster";
   if (node->state != NodeState::kUp) return "the cluster has marked this node down";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
-  return WhyMostShardsFail(*map, *node);
+  if (std::string why = WhyMostShardsFail(*map, *node); !why.empty()) return why;
+  // Links between nodes outlast their certificates, but no client could connect.
+  Host& host = machine_.control();
+  if (Security* const security = SecurityOf(host);
+      security != nullptr && security->certificates.FirstEnd() < host.clock().WallNow())
+    return "a certificate of this node has expired: renew it";
+  for (const auto& extension : extensions_) {
+    const auto* source = dynamic_cast<const ReadinessSource*>(extension.get());
+    if (std::string why = source ? source->WhyNotReady() : ""; !why.empty()) return why;
+  }
+  return "";
 }
 
 size_t Node::Impl::primaries() const {
@@ -713,6 +725,12 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       stalled[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.stalled[i].since)));
     }
+    auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
+    for (unsigned i = 0; i < top.size(); ++i) {
+      top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));
+      top[i].setName(sum.top[i].name.c_str());
+      top[i].setValue(sum.top[i].value);
+    }
     StatusOfNode status{out, machine_.control().clock().Now()};
     for (const auto& extension : extensions_) extension->AddStatus(status);
     const MachineFigures figures = machine_.figures();
@@ -741,12 +759,6 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       turns[i].setText(sum.long_turns[i].text.c_str());
       turns[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
-    }
-    auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
-    for (unsigned i = 0; i < top.size(); ++i) {
-      top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));
-      top[i].setName(sum.top[i].name.c_str());
-      top[i].setValue(sum.top[i].value);
     }
     WriteTally(sum.paused_runs, out.initPausedRuns());
     WriteTally(sum.dead_letters, out.initDeadLetters());

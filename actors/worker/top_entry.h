@@ -10,7 +10,8 @@
 namespace troupe {
 
 struct TopEntry {
-  enum class Kind : uint8_t { kBusiest, kLargest, kSlowest } kind;
+  // A kFigure is in no ranking. It is a number that a module reports, such as "public_sockets".
+  enum class Kind : uint8_t { kBusiest, kLargest, kSlowest, kFigure } kind;
   std::string name;
   uint64_t value = 0;  // Turns per second, bytes, or milliseconds of the longest call.
 };

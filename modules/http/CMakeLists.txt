@@ -12,5 +12,5 @@ troupe_module(http MODULES metrics patterns queries DEPENDS CapnProto::kj-http P
     patterns/group.capnp.h patterns/topic.capnp.h patterns/topics/named_key.h
     patterns/topics/topic_message.h patterns/topics/topic_place.h patterns/topics/topic_reader.h
     rpc/peer_buffers.h rpc/send_and_close.h runtime/machine_figures.h runtime/program_build.h
-    runtime/tls/wrong_protocol.h)
+    runtime/tls/strangers.h runtime/tls/wrong_protocol.h)
 target_include_directories(troupe_http SYSTEM PRIVATE ${NLOHMANN_JSON_INCLUDE_DIR})

@@ -17,6 +17,10 @@ struct HttpOptions {
   // setting http-origins adds to them.
   std::vector<std::string> origins = {};
   size_t body_bytes = 8 << 20;  // Largest body of one request.
+  // Further names by which clients reach a node without certificates, such as "shop.corp.example"
+  // or "*.corp.example". IP addresses, names without a dot, private domains such as ".internal",
+  // and the nodes' own names need not be listed. The setting http-hosts adds to them.
+  std::vector<std::string> hosts = {};
 };
 
 class HttpPages;

@@ -34,14 +34,24 @@ struct PublicPortOptions {
   std::string cert = {};
   std::string key = {};
   bool plain = false;  // Allows a port without TLS that other machines can reach.
-  // Addresses or networks, such as "10.0.0.0/8", whose header X-Forwarded-For is believed.
+  // Addresses or networks, such as "10.0.0.0/8", whose headers X-Forwarded-For and
+  // X-Forwarded-Host are believed.
   std::vector<std::string> proxies = {};
   // Other web sites whose scripts may use the port, such as "https://shop.example". "*" allows all.
   std::vector<std::string> origins = {};
+  // The names under which a port without TLS is reached, such as "shop.example" or
+  // "*.shop.example". IP addresses, names without a dot and private domains such as ".internal"
+  // need not be listed. While this is empty, `proxies` may pass on any name.
+  std::vector<std::string> hosts = {};
 
   UsersOptions users = {};  // Who they are, and what they may do.
   // Files that everybody may read: their contents by path, such as "index.html" or "js/app.js".
   std::map<std::string, std::string> pages = {};
+  // For a single-page app: the page that a browser gets for a path without one, as "index.html".
+  std::string fallback = {};
+  // Folders of pages whose names change with their contents, such as "assets/". Browsers keep these
+  // for a year. For all other pages they ask each time whether these have changed.
+  std::vector<std::string> immutable = {};
   PublicLimitOptions limits = {};
   // Gets the bound address while the node starts. Useful with port 0.
   std::function<void(const std::string& address)> on_listening = nullptr;

@@ -12,24 +12,15 @@
 #include "troupe/http/server/openapi.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {
 
-// Whether a web page has made a request that has no header Origin, and from which host:port the
-// page comes.
-enum class Page : uint8_t { kNone, kOwn, kOther };
-
-Page PageOf(const HttpRequest& request) {
-  const std::string site = request.Header("sec-fetch-site");
-  if (site == "none") return Page::kNone;
-  if (!site.empty()) return site == "same-origin" ? Page::kOwn : Page::kOther;
-  // Browsers omit that header on unencrypted connections. Either of these two is enough, so that a
-  // page cannot hide the browser by overriding one.
-  const std::string language = request.Header("accept-language");
-  const bool browser = request.Header("user-agent").starts_with("Mozilla/") ||
-                       (!language.empty() && language != "*");
-  return browser ? Page::kOwn : Page::kNone;
+// The page that is refused cannot read why, so the log says it.
+HttpReply RefusePage(Host& host, const std::string& why) {
+  StrangerLog(host).Warning("a request may come from a foreign web page", {{"refused", why}});
+  return Problem(403, why);
 }
 
 }  // namespace
@@ -72,9 +63,22 @@ kj::Promise<void> HttpGateway::Serve(kj::Own<kj::AsyncIoStream> stream, Identify
 kj::Promise<HttpReply> HttpGateway::Answer(HttpConnection& http, const Identify& identify,
                                            const std::string& address) {
   const HttpRequest& request = http.request();
-  if (auto other = WhyNotThisCluster(request)) return *std::move(other);
   const auto* route = FindRoute(kHttpRoutes, request);
-  if (route == nullptr || (route->id != HttpPath::kHealth && route->id != HttpPath::kReady)) {
+  const bool is_probe = route && (route->id == HttpPath::kHealth || route->id == HttpPath::kReady);
+  if (!HasSafeHost(request)) {
+    // Load balancers check a node under any name. They learn no more than a status.
+    if (is_probe && route->id == HttpPath::kHealth) return Healthy();
+    if (is_probe) {
+      return TellIfReady().then([](HttpReply&& reply) {
+        return reply.status == 200 ? reply : Problem(503, "this node is not ready", reply.kind);
+      });
+    }
+    return RefusePage(
+        host_, absl::StrCat("this node does not serve the host name ", HostNameOf(request.host),
+                            ": use its IP address, or allow the name (setting http-hosts)"));
+  }
+  if (auto other = WhyNotThisCluster(request)) return *std::move(other);
+  if (!is_probe) {
     if (auto why = WhyNotFromPage(request)) return *std::move(why);
     if (!request.mistake.empty()) return Problem(400, request.mistake);
     if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
@@ -223,29 +227,27 @@ bool HttpGateway::Allows(const HttpRequest& request) {
   return harmless && more_ != nullptr && more_->AllowsScript(request);
 }
 
-// Guards against cross-site browser requests that lack the header Origin. Returns an error reply if
-// a page of another site may have sent the request. This node's own dashboard page is allowed.
-// Without encryption, another site can pose as that page by pointing its host name at this node
-// (DNS rebinding). So on unencrypted connections, the header Host must be an IP address, a name
-// without a dot, or a name that the setting http-origins allows.
+// This holds for every client, because a page can hide all other signs of a browser.
+bool HttpGateway::HasSafeHost(const HttpRequest& request) {
+  if (host_.network().encrypts() || IsSafeHost(request.host, options_.hosts)) return true;
+  const SharedMap map = calls_.map();  // Clients learn these addresses from /identity.
+  return map != nullptr && std::ranges::any_of(map->nodes, [&](const NodeEntry& node) {
+           return IsSafeHost(request.host, node.addresses);
+         });
+}
+
+// A page can also cause a request without the header Origin, as by an image. It cannot read the
+// answer, but could measure it. Only the files of the dashboard may be linked to from anywhere.
 std::optional<HttpReply> HttpGateway::WhyNotFromPage(const HttpRequest& request) {
-  if (!Allows(request)) return ForeignScript(request, "http-origins");
-  using Kind = HttpPages::Kind;
-  const Kind kind = more_ == nullptr ? Kind::kNone : more_->KindOf(request);
-  if (kind == Kind::kFile || !request.origin.empty()) return {};
-  const Page page = PageOf(request);
-  if (page == Page::kNone && kind != Kind::kData) return {};
-  if (page == Page::kOther)
-    return Problem(403, "a web page has sent this request without the header Origin");
-  const std::string& host = request.host;
-  const std::string name = host.substr(0, host.rfind(':'));
-  const bool is_number = name.find_first_not_of("0123456789.") == name.npos;
-  const bool is_local = name.find('.') == name.npos;
-  if (host_.network().encrypts() || is_number || is_local ||
-      HasOrigin(options_.origins, "http://" + host))
-    return {};
-  return Problem(403, absl::StrCat("open this page by the node's IP address instead of ", host,
-                                   ", or allow http://", host, " (setting http-origins)"));
+  if (!Allows(request)) {
+    return RefusePage(host_, absl::StrCat("scripts of the web site ", request.origin,
+                                          " may not call this cluster (setting http-origins)"));
+  }
+  const bool is_file = more_ != nullptr && more_->KindOf(request) == HttpPages::Kind::kFile;
+  if (is_file || !request.origin.empty()) return {};
+  const std::string site = request.Header("sec-fetch-site");
+  if (site.empty() || site == "none" || site == "same-origin") return {};
+  return RefusePage(host_, "a web page has sent this request without the header Origin");
 }
 
 void HttpGateway::AddHeadersForScripts(const HttpRequest& request, HttpReply& reply) {

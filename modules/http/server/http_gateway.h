@@ -52,6 +52,7 @@ class HttpGateway final {
   HttpReply StreamEvents(const HttpRequest& request, const Identify& identify,
                          const std::string& address);
   void AddHeadersForScripts(const HttpRequest& request, HttpReply& reply);
+  bool HasSafeHost(const HttpRequest& request);
   std::optional<HttpReply> WhyNotFromPage(const HttpRequest& request);
   // Says whether the script that sends this request may do so.
   bool Allows(const HttpRequest& request);

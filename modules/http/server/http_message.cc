@@ -31,6 +31,7 @@ kj::StringPtr StatusText(unsigned status) {
   static constexpr std::pair<unsigned, const char*> kTexts[] = {
       {200, "OK"},
       {204, "No Content"},
+      {302, "Found"},
       {304, "Not Modified"},
       {400, "Bad Request"},
       {401, "Unauthorized"},
@@ -92,7 +93,7 @@ std::string HeadOf(const HttpReply& reply, const HttpRequest& request) {
   if (!reply.policy.empty()) {
     add("Content-Security-Policy", reply.policy);
     add("X-Content-Type-Options", "nosniff");
-    add("Cache-Control", "no-cache");
+    if (!absl::StrContains(reply.headers, "Cache-Control:")) add("Cache-Control", "no-cache");
   }
   absl::StrAppend(&out, reply.headers, "\r\n");
   return out;

@@ -81,6 +81,11 @@ void Http::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
                    "Web sites whose scripts may call actors by HTTP (CORS). The default is none.",
                    IsOrigin});
   table.push_back(
+      {"http-hosts", SettingKind::kList, "NAME,...", "", kHostPatternShape,
+       "Further host names by which HTTP clients reach a node without certificates. "
+       "Other names of the public DNS are refused, so that no web page can read the node.",
+       IsHostPattern});
+  table.push_back(
       {"probe", SettingKind::kText, "QUESTION", "", "health or ready",
        "Does not start a node, but asks the running node with the same settings whether "
        "it works (health), or whether it is a member of the cluster (ready). The exit "
@@ -92,6 +97,11 @@ absl::Status Http::Configure(const Settings& settings, ProgramSetup& setup) {
   for (std::string& origin : settings.List("http-origins")) {
     protocol_->options.origins.push_back(std::move(origin));
   }
+  auto& hosts = protocol_->options.hosts;
+  for (std::string& name : settings.List("http-hosts")) hosts.push_back(std::move(name));
+  // Clients often use the names by which the nodes find each other.
+  for (const std::string& seed : settings.List("join"))
+    hosts.push_back(seed.substr(seed.starts_with("dns:") ? 4 : 0));
   if (const std::string& page = settings.Text("probe"); !page.empty()) {
     setup.instead = [listen = settings.Text("listen"), page](Host& host) {
       return Probe(host, listen, page);

@@ -1,42 +1,43 @@
-// Which web sites' scripts may send requests and read the answers (CORS).
+// Keeps web pages away from a node that their visitor's browser can reach, such as one on a
+// developer's laptop. A page has two ways to try, and a header of the request shows each:
+//
+//   Origin   The page sends a request to another site. The browser names the page's site, and lets
+//            the page read the answer only if the node agrees (CORS).
+//   Host     The page's owner points the page's own host name at the node (DNS rebinding). For the
+//            browser that is no other site, so only the name in Host gives it away. With TLS this
+//            fails, because the node has no certificate for that name.
 //
 // Pure.
 #pragma once
 
-#include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "troupe/http/server/http_message.h"
 
 namespace troupe {
 
-// Says whether a setting may have this value.
-inline bool IsOrigin(const std::string& value) {
-  const size_t end = value.find("://");  // Apps on phones have schemes of their own.
-  return value == "*" || (end != value.npos && end > 0 && value.size() > end + 3 &&
-                          value.find('/', end + 3) == value.npos);
-}
+// These say whether a setting may have this value.
+bool IsOrigin(const std::string& value);
+bool IsHostPattern(const std::string& value);  // "shop.example", "*.shop.example" or "*".
+inline constexpr char kHostPatternShape[] =
+    "a name without a port, such as shop.example or *.shop.example";
 
-inline bool HasOrigin(const std::vector<std::string>& allowed, const std::string& origin) {
-  return std::ranges::any_of(allowed, [&](const auto& one) { return one == "*" || one == origin; });
-}
+bool HasOrigin(const std::vector<std::string>& allowed, const std::string& origin);
+// Adds the headers that let the script of the request's origin read `reply`.
+void LetScriptRead(const HttpRequest& request, HttpReply& reply);
 
-inline HttpReply ForeignScript(const HttpRequest& request, const char* setting) {
-  return Problem(403, absl::StrCat("scripts of the web site ", request.origin,
-                                   " may not call this cluster (setting ", setting, ")"));
-}
+// Returns the name in "name:port", in lower case.
+std::string HostNameOf(std::string_view host);
+// Says whether a request for `host` cannot come from a stranger's page. That is so for the `names`
+// that the operator has listed, for IP addresses, and for names that nobody can register: those
+// without a dot, and those of private networks, such as "shop.internal" or "shop.default.svc".
+bool IsSafeHost(std::string_view host, const std::vector<std::string>& names);
 
-inline void LetScriptRead(const HttpRequest& request, HttpReply& reply) {
-  absl::StrAppend(&reply.headers, "Access-Control-Allow-Origin: ", request.origin,
-                  "\r\nAccess-Control-Expose-Headers: Retry-After\r\n");
-  if (request.method != kj::HttpMethod::OPTIONS) return;
-  reply.headers +=
-      "Access-Control-Allow-Methods: GET, HEAD, POST, DELETE\r\n"
-      "Access-Control-Allow-Headers: Authorization, Content-Type, Idempotency-Key, Last-Event-ID, "
-      "Request-Timeout, Traceparent, Troupe-Cluster, Troupe-Fail-Fast\r\n"
-      "Access-Control-Max-Age: 600\r\n";
-}
+// A proxy often leaves the port out of the header Host. From a browser, no port means 80 or 443.
+enum class MissingPort : uint8_t { kIsDefault, kIsUnknown };
+// Says whether `origin` is the site to which a request with this header Host was sent.
+bool IsOwnOrigin(std::string_view origin, std::string_view host, MissingPort missing);
 
 }  // namespace troupe

@@ -46,6 +46,11 @@ Json JsonOf(const NodeRow& row) {
         Json::Object({{"turn", turn.text}, {"seconds", absl::ToDoubleSeconds(turn.since)}}));
   }
   if (!answer.notice.empty()) out.Add({{"notice", answer.notice}});
+  Json figures = Json::Object({});
+  for (const TopEntry& entry : answer.top) {
+    if (entry.kind == TopEntry::Kind::kFigure) figures.Add({{entry.name, entry.value}});
+  }
+  if (figures.text() != "{}") out.Add({{"figures", figures}});
   return out.Add({{"answered", true},
                   {"version", answer.version},
                   {"memory", answer.figures.resident_bytes},

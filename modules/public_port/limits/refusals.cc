@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/tls/strangers.h"
@@ -79,6 +80,7 @@ std::optional<PublicReason> ReasonOfBadForm(unsigned status) {
   return std::nullopt;
 }
 
+// Returns what a client may read in place of the words of an internal error.
 const char* PublicWordsFor(unsigned status, ErrorCode code) {
   if (code == ErrorCode::kResultGone) return "the call has run, but its answer is no longer kept";
   if (status == 401 || status == 403) return "the call is not allowed";
@@ -103,6 +105,8 @@ HttpReply ProblemOf(const Refusal& refusal) {
                      : status == 429 || status == 503          ? "overloaded"
                                                                : "";
   HttpReply reply = Problem(status, refusal.why, kind);
+  reply.body.insert(reply.body.size() - 1,
+                    absl::StrCat(R"(,"reason":")", NameOf(refusal.reason), "\""));
   reply.retry_after = refusal.wait;
   return reply;
 }
@@ -135,7 +139,9 @@ void Refusals::Note(const Refusal& refusal, RefusedClient client, uint64_t times
 
 HttpReply Refusals::OfToken(const kj::Exception& error, RefusedClient client) {
   if (ErrorCodeOf(error) != ErrorCode::kNeedsToken) return OfRules(error, client);
-  return Refuse({PublicReason::kBadToken, Words(error)}, client);
+  const std::string why = Words(error);
+  const bool expired = absl::StrContains(why, kTokenExpired);
+  return Refuse({expired ? PublicReason::kExpiredToken : PublicReason::kBadToken, why}, client);
 }
 
 HttpReply Refusals::OfRules(const kj::Exception& error, RefusedClient client) {

@@ -66,6 +66,9 @@ struct Refusal {
   absl::Duration wait = absl::Seconds(1);  // For the header Retry-After.
 };
 
+// The error for a token contains these words if a newer token of the same login would do.
+inline constexpr char kTokenExpired[] = "has expired";
+
 // Who is refused. Either may be empty.
 struct RefusedClient {
   std::string_view user = {};

@@ -5,8 +5,10 @@
 
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/public_files.h"
+#include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/actors/worker/arrivals.h"
+#include "troupe/actors/worker/top_entry.h"
 #include "troupe/membership/membership.h"
 
 namespace troupe {
@@ -21,6 +23,21 @@ constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
 bool IsInCluster(NodeSelf& node) {
   const SharedMap map = node.membership().map();
   return map != nullptr && map->IsAlive(node.boot()) && !node.membership().IsStranded();
+}
+
+// Adds numbers to the node's status, for the dashboard and `troupe status --json`.
+void AddFigures(const std::vector<std::pair<std::string, uint64_t>>& figures,
+                StatusOfNode& status) {
+  const auto before = status.frame.disownTop();
+  unsigned next = before.getReader().size();
+  auto all = status.frame.initTop(next + static_cast<unsigned>(figures.size()));
+  for (unsigned i = 0; i < next; ++i) all.setWithCaveats(i, before.getReader()[i]);
+  for (const auto& [name, value] : figures) {
+    auto entry = all[next++];
+    entry.setKind(static_cast<uint8_t>(TopEntry::Kind::kFigure));
+    entry.setName(name.c_str());
+    entry.setValue(value);
+  }
 }
 
 kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {
@@ -87,6 +104,7 @@ kj::Promise<void> PublicNode::Drain() {
       .attach(kj::cp(open));
 }
 
+// Accepts on one loop for all workers, because only this loop knows which of them are blocked.
 Task<void> PublicNode::AcceptAll() {
   for (size_t count = 1;; ++count) {
     auto accepted = listener_->Accept().then([this](Accepted&& one) { HandOver(kj::mv(one)); });
@@ -149,7 +167,11 @@ void PublicNode::TurnAway(Accepted accepted, const Refusal& refusal) {
 // Keeps the workers informed, so that the public never makes them ask this loop.
 Task<void> PublicNode::Watch() {
   for (uint64_t noted = 0;;) {
-    shared_->ready = serves_ && !drains_ && node_.WhyNotReady().empty();
+    const std::string why = serves_ && !drains_ ? node_.WhyNotReady() : "";
+    shared_->ready = serves_ && !drains_ && why.empty();
+    // The public does not learn the reason from /ready.
+    if (std::exchange(why_not_ready_, why) != why && !why.empty())
+      host_.log().Info("the public port asks load balancers to avoid this node", {{"why", why}});
     shared_->in_cluster = serves_ && IsInCluster(node_);
     shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
     host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
@@ -163,6 +185,32 @@ Task<void> PublicNode::Watch() {
   }
 }
 
+// Once a node has keys, it keeps them while the provider is down. So only a node that has started
+// during such an outage lacks them, and the others can serve its users.
+std::string PublicNode::WhyNotReady() const {
+  const PublishedKeys* keys = shared_->users.published();
+  if (keys == nullptr || keys->HasSucceeded(1)) return "";
+  return "this node has not got the keys of users yet (setting public-jwt-keys)";
+}
+
+void PublicNode::AddStatus(StatusOfNode& status) const {
+  users_.AddStatus(status);
+  const OnlineUsers::Figures online = shared_->online.figures();
+  const auto port = shared_->limits.figures();
+  std::vector<std::pair<std::string, uint64_t>> figures = {
+      {"public_sockets", online.sockets},
+      {"public_users", online.users},
+      {"public_connections", port.connections},
+      {"public_connections_max", ConnectionsMax()},
+      {"public_requests", port.requests}};
+  for (size_t i = 0; i < kPublicReasons; ++i) {
+    if (const uint64_t times = shared_->refused.by_reason[i]; times > 0)
+      figures.emplace_back(absl::StrCat("public_refused:", NameOf(static_cast<PublicReason>(i))),
+                           times);
+  }
+  AddFigures(figures, status);
+}
+
 void PublicNode::AddMetrics(MetricsText& out) const {
   const PublicLimits::Figures figures = shared_->limits.figures();
   out.Add("troupe_public_connections", "gauge", "Open connections of the public port.",
@@ -171,6 +219,13 @@ void PublicNode::AddMetrics(MetricsText& out) const {
           "How many the settings, files and memory allow.", static_cast<double>(ConnectionsMax()));
   out.Add("troupe_public_requests_total", "counter", "Requests within the limits of rate.",
           static_cast<double>(figures.requests));
+  const OnlineUsers::Figures online = shared_->online.figures();
+  out.Add("troupe_public_sockets", "gauge", "WebSockets whose clients have said hello.",
+          static_cast<double>(online.sockets));
+  out.Add("troupe_public_users", "gauge", "Users with a token who have a WebSocket to this node.",
+          static_cast<double>(online.users));
+  out.Add("troupe_public_ready", "gauge", "1 if /ready of the public port says yes, else 0.",
+          shared_->ready ? 1 : 0);
   out.Begin("troupe_public_refused_total", "counter",
             "Requests and connections that the public port has refused or slowed down.");
   for (size_t i = 0; i < kPublicReasons; ++i) {

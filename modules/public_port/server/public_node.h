@@ -1,11 +1,16 @@
 // PublicNode: listens on the public port of a node, and deals the connections out to its workers.
 //
+// The port opens before the node has joined a cluster, so that a load balancer gets an answer. The
+// workers get their PublicServers with the first cluster map. Until then, and whenever no worker
+// can take a connection, this object answers it.
+//
 // Used on the control loop.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 
+#include "troupe/actors/node/readiness_source.h"
 #include "troupe/actors/node_extension.h"
 #include "troupe/actors/worker/new_connections.h"
 #include "troupe/metrics/metrics_text.h"
@@ -14,7 +19,7 @@
 
 namespace troupe {
 
-class PublicNode final : public NodeExtension, public MetricsSource {
+class PublicNode final : public NodeExtension, public MetricsSource, public ReadinessSource {
  public:
   // Both arguments outlive this object. Throws FAILED, naming the setting, if it cannot listen.
   PublicNode(NodeSelf& node, const PublicPortOptions& options);
@@ -22,13 +27,15 @@ class PublicNode final : public NodeExtension, public MetricsSource {
   void OnMap(const SharedMap& map, const Introduction& self) override;
   kj::Promise<void> Drain() override;
   void Stop() override { serves_ = false; }
-  void AddStatus(StatusOfNode& status) const override { users_.AddStatus(status); }
+  void AddStatus(StatusOfNode& status) const override;
+  std::string WhyNotReady() const override;
   void AddMetrics(MetricsText& out) const override;
 
  private:
   Task<void> AcceptAll();
   void HandOver(Accepted accepted);
   void TurnAway(Accepted accepted, const Refusal& refusal);
+  // Runs `work` on that worker's loop, unless the worker has stopped by then.
   void Post(size_t worker, kj::Function<void(PublicSlot&)> work);
   size_t ConnectionsMax() const;
   Task<void> Watch();
@@ -41,6 +48,7 @@ class PublicNode final : public NodeExtension, public MetricsSource {
   kj::Own<Listener> listener_;
   bool serves_ = false;  // The workers have their servers.
   bool drains_ = false;
+  std::string why_not_ready_;  // What was logged last.
   size_t last_worker_ = 0;
   NewConnections turned_away_{FileBudget::kPublicTurnedAway};
   Tasks tasks_{host_.log(), "a task of the public port has failed"};

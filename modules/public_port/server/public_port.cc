@@ -57,6 +57,13 @@ std::string MistakeIn(const PublicPortOptions& options) {
     if (!Proxies::IsNetwork(proxy))
       return absl::StrCat("public-proxies: expected an address or a network, got \"", proxy, "\"");
   }
+  for (const auto& host : options.hosts) {
+    if (!IsHostPattern(host))
+      return absl::StrCat("public-hosts: expected ", kHostPatternShape, ", got \"", host, "\"");
+  }
+  if (!options.fallback.empty() && !options.pages.contains(options.fallback))
+    return absl::StrCat("public-fallback: expected one of the pages, got \"", options.fallback,
+                        "\"");
   return "";
 }
 
@@ -91,11 +98,20 @@ void PublicPort::AddSettings(std::vector<SettingInfo>& table, SettingSources&) c
         "Lets other machines reach the public port without TLS, because a proxy encrypts.",
         IsSwitch},
        {"public-proxies", kList, "NETWORK,...", "", "an address, or a network such as 10.0.0.0/8",
-        "The proxies whose header X-Forwarded-For is believed.", Proxies::IsNetwork},
+        "The proxies whose headers X-Forwarded-For and X-Forwarded-Host are believed.",
+        Proxies::IsNetwork},
        {"public-origins", kList, "ORIGIN,...", "", "a web site such as https://shop.example, or *",
         "Other web sites whose scripts may use the public port.", IsOrigin},
+       {"public-hosts", kList, "NAME,...", "", kHostPatternShape,
+        "The host names of a public port without TLS. Other names of the public DNS are refused, "
+        "except from public-proxies while this is empty.",
+        IsHostPattern},
        {"public-pages", kText, "PATH", "", "a directory",
-        "Files that the public port serves to everybody. Read at the start."}});
+        "Files that the public port serves to everybody. Read at the start."},
+       {"public-fallback", kText, "PAGE", options_.fallback, "a page such as index.html",
+        "For a single-page app: the page that a browser gets for a path without one."},
+       {"public-immutable", kList, "FOLDER,...", "", "a folder of pages such as assets/",
+        "Pages whose names change with their contents, which browsers may keep for a year."}});
   for (const auto& limit : kLimitSettings) {
     table.push_back({limit.name, kNumber, "N", absl::StrCat(options_.limits.*limit.value),
                      "a number from 1 to 1000000000", limit.help, IsLimit});
@@ -111,13 +127,16 @@ absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup
   options_.plain = settings.On("public-plain");
   std::ranges::copy(settings.List("public-proxies"), std::back_inserter(options_.proxies));
   std::ranges::copy(settings.List("public-origins"), std::back_inserter(options_.origins));
+  std::ranges::copy(settings.List("public-hosts"), std::back_inserter(options_.hosts));
+  std::ranges::copy(settings.List("public-immutable"), std::back_inserter(options_.immutable));
+  options_.fallback = settings.Text("public-fallback");
   for (const auto& limit : kLimitSettings)
     options_.limits.*limit.value = static_cast<size_t>(settings.Number(limit.name));
-  if (const auto why = MistakeIn(options_); !why.empty()) return absl::InvalidArgumentError(why);
   if (const Setting& pages = settings.Find("public-pages"); !pages.value.empty()) {
     const absl::Status read = PublicPages::Read(pages.value, options_.pages);
     if (!read.ok()) return BadSetting(pages, std::string(read.message()));
   }
+  if (const auto why = MistakeIn(options_); !why.empty()) return absl::InvalidArgumentError(why);
   return ConfigureUsers(settings, setup.registry, options_.users);
 }
 

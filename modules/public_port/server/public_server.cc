@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "troupe/http/server/http_origins.h"
+#include "troupe/public_port/server/foreign_pages.h"
 #include "troupe/public_port/server/user_request.h"
 #include "troupe/public_port/socket/upgrade.h"
 #include "troupe/public_port/worker/public_description.h"
@@ -31,6 +32,7 @@ Refusal UnknownPath(const HttpRequest& request) {
 struct PublicServer::Connection {
   Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from)
       : peer(from),
+        via(worker.shared.proxies.Has(from) ? Via::kProxy : Via::kDirect),
         http(worker.host.timer(), &worker.buffers, kj::mv(stream),
              {kPublicHeadBytes, worker.options.limits.body_bytes}) {}
   ~Connection() noexcept(false) {
@@ -38,13 +40,15 @@ struct PublicServer::Connection {
   }
 
   const std::string peer;
+  const Via via;
   HttpConnection http;
   kj::Own<kj::PromiseFulfiller<void>> known;  // Takes the connection out of `strangers_`.
   std::string address;                        // Of the client that has sent the last request.
   kj::Own<PublicLimits::Seat> seat;           // Of that address, if `peer` is a proxy.
   kj::Own<PublicLimits::Seat> of_caller;      // Without it, a user's calls do not make it known.
-  bool is_counted = false;                    // The limits judge the present request.
-  kj::Promise<void> socket = kj::READY_NOW;   // Serves the connection after an upgrade.
+  bool script_reads = false;  // The page that has sent the present request may read the answer.
+  bool is_counted = false;    // The limits judge the present request.
+  kj::Promise<void> socket = kj::READY_NOW;  // Serves the connection after an upgrade.
 };
 
 void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
@@ -76,6 +80,7 @@ void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
   }));
 }
 
+// Answers HTTP requests until the connection ends, or one of them turns it into a WebSocket.
 kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
                                       kj::Own<kj::PromiseFulfiller<void>> known) {
   auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer);
@@ -86,11 +91,12 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
   auto served =
       connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
-    // All else is freed.
+    // A socket may stay for hours, so it does not keep the buffers of the HTTP connection.
     return connection->socket.attach(kj::mv(connection->seat), kj::mv(connection->of_caller));
   });
 }
 
+// Every answer leaves through here, so no error can reach the public unfiltered.
 kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
   ++unanswered_;
   return kj::evalNow([&] { return Route(connection); })
@@ -106,7 +112,8 @@ kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
         reply.headers += "Vary: Origin\r\n";
         if (reply.policy.empty() && reply.events == nullptr)
           reply.headers += "Cache-Control: no-store\r\n";
-        if (!request.origin.empty() && AllowsScript(request)) LetScriptRead(request, reply);
+        if (std::exchange(connection.script_reads, false) && !request.origin.empty())
+          LetScriptRead(request, reply);
         return Pace(connection, std::move(reply));
       });
 }
@@ -131,18 +138,18 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const PublicPath path = route.id;
   connection.address =
       worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
+  const auto foreign = WhyNotOrigin(worker_.options, request, connection.via);
+  connection.script_reads = !foreign;
   if (auto why = WhyNotMethod(route.methods, request))
     return path == kPage ? Refuse(connection, UnknownPath(request)) : *why;
+  // Load balancers send these two under any name, and must get an answer under any load.
   if (path == kHealth) return Healthy();
   if (path == kReady)
     return worker_.shared.ready ? HttpReply{.body = R"({"status":"ready"})"}
                                 : ProblemOf(NotReady());
-  if (path != kPage && !AllowsScript(request)) {
-    return Refuse(connection,
-                  {PublicReason::kOrigin,
-                   absl::StrCat("scripts of the web site ", request.origin,
-                                " may not call this cluster (setting public-origins)")});
-  }
+  if (auto why = WhyNotHost(worker_.options, request, connection.via))
+    return RefusePage(connection, path, *why);
+  if (foreign && path != kPage) return RefusePage(connection, path, *foreign);
   if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
   if (!drain_.fulfiller->isWaiting()) return Refuse(connection, NotReady());
 
@@ -204,13 +211,23 @@ HttpReply PublicServer::Upgrade(Connection& connection) {
   return {};
 }
 
-// No cookie proves a user here, so a site that points its own name at this node gains nothing.
-bool PublicServer::AllowsScript(const HttpRequest& request) const {
-  const std::string& origin = request.origin;
-  return origin.empty() || origin == "https://" + request.host ||
-         origin == "http://" + request.host || HasOrigin(worker_.options.origins, origin);
+// A browser hides from a page why a request has failed, unless the server lets the page read it.
+// The developer of that page needs the reason, and the reason is all that the page learns.
+HttpReply PublicServer::RefusePage(Connection& connection, PublicPath path,
+                                   const Refusal& refusal) {
+  const HttpRequest& request = connection.http.request();
+  connection.script_reads = true;
+  // This is the browser's preflight. The request that follows it is refused.
+  if (request.method == kj::HttpMethod::OPTIONS) return {.status = 204};
+  HttpReply problem = Refuse(connection, refusal);
+  if (path != PublicPath::kSocket || websocket::WhyNoUpgrade(request)) return problem;
+  auto [stream, early_bytes] = connection.http.Release();
+  connection.socket = sockets_.TurnAway(
+      {kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)}, problem);
+  return {};
 }
 
+// Sockets are closed with "connect again", streams of events end, and new requests get 503.
 void PublicServer::Drain(kj::Function<void()> done) {
   drain_.fulfiller->fulfill();
   auto sent_away = sockets_.SendAllAway().AsPromise();

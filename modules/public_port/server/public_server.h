@@ -1,5 +1,9 @@
 // PublicServer: serves the public connections of one worker.
 //
+// A request passes these checks in turn, the cheap ones first: its path and method, the page that
+// has sent it (foreign_pages.h), and the limits of its address. Then it goes to a UserRequest,
+// which checks the token and the rules, to the SocketServer, or to the PublicPages.
+//
 // For that worker's event loop only.
 #pragma once
 
@@ -41,7 +45,7 @@ class PublicServer {
   kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
   HttpReply Refuse(const Connection& connection, const Refusal& refusal);
   HttpReply Upgrade(Connection& connection);
-  bool AllowsScript(const HttpRequest& request) const;
+  HttpReply RefusePage(Connection& connection, PublicPath path, const Refusal& refusal);
   kj::Promise<void> WhenAnswered();
 
   PublicWorker worker_;

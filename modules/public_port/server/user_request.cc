@@ -37,9 +37,11 @@ void UserRequest::ReadQueryOfEvents() {
   }
 }
 
+// The body is read only after the token and the names have passed, so a stranger cannot make the
+// node hold one. Whether the rules allow this key, and the refs in the body, is judged after that.
 Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (verb == Verb::kRead) ReadQueryOfEvents();
-  request_.traceparent.clear();
+  request_.traceparent.clear();  // A stranger must not decide what the cluster traces.
   auto identified = worker_.users.Identify(std::exchange(request_.token, ""), address_);
   auto user = co_await Settled(identified);
   if (user.ok()) user_ = user.value();
@@ -96,6 +98,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   co_return co_await answered;
 }
 
+// Subscribes to a topic. The events last while the token is valid and the rules agree.
 Task<HttpReply> UserRequest::Stream() {
   if (!worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(wish_.verb, request_.path[1]));

@@ -27,6 +27,15 @@ kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std:
       .attach(kj::mv(owned));
 }
 
+kj::Promise<void> SocketServer::TurnAway(websocket::Endpoint::Opening opening,
+                                         const HttpReply& problem) {
+  auto endpoint = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
+  endpoint->Send({R"({"type":"error","problem":)", problem.body, "}"});
+  endpoint->Close(websocket::CloseCode::kPolicyViolation, StatusText(problem.status).cStr());
+  auto finished = endpoint->Finish();
+  return finished.attach(kj::mv(endpoint));
+}
+
 Task<void> SocketServer::SendAllAway() {
   for (size_t left = sockets_.size(); left > 0 && !sockets_.empty(); --left) {
     sockets_.splice(sockets_.end(), sockets_, sockets_.begin());

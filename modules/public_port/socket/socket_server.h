@@ -20,6 +20,9 @@ class SocketServer {
   // fulfilled when the socket has a user or a subscription.
   kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address,
                           kj::Own<kj::PromiseFulfiller<void>> known);
+  // Opens a socket only to say why it is refused. A browser does not tell its page why an upgrade
+  // has failed, but it delivers a message.
+  kj::Promise<void> TurnAway(websocket::Endpoint::Opening opening, const HttpReply& problem);
   Task<void> SendAllAway();
   kj::Promise<HttpReply> Describe();  // DescribePublic(), made at most once a second.
 

@@ -125,6 +125,7 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
     co_return self_.Refuse(0,
                            worker_.refusals.Refuse(*seated.refusal, {user->name, self_.address}));
   seat_ = kj::mv(seated.seat);
+  online_.emplace(worker_.shared.online, user->name);
   self_.resumable = !message.session.empty();
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
   if (self_.resumable) self_.connection = message.connection;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <list>
+#include <optional>
 #include <string>
 
 #include "troupe/public_port/socket/socket_server.h"
@@ -42,6 +43,7 @@ class SocketTalk {
   const std::list<SocketSelf*>::iterator listed_;
   kj::Own<kj::PromiseFulfiller<void>> known_;
   kj::Own<PublicLimits::Seat> seat_;
+  std::optional<OnlineUsers::Socket> online_;  // From the hello on.
   SocketCalls calls_{self_};
   StandingRequests standing_{self_, server_.visits_, server_.standing_};
   absl::Time said_wait_ = absl::InfinitePast();

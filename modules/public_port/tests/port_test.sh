@@ -55,6 +55,20 @@ done
 )
 kill $pid && wait $pid
 
+# A node that no user could use is not ready, on either port.
+start --public-jwt-keys http://127.0.0.1:1/keys --public-jwt-issuer a --public-jwt-audience b \
+  --http-hosts '*.corp.example'
+says "has not got the keys of users" curl -s "$own/ready" -H 'Host: shop.corp.example'
+says '"this node is not ready"' curl -s "$own/ready" -H 'Host: evil.example'
+says 503 curl -s "$public/ready"
+says '"public_sockets":0' "$2" status --json --nodes "${own#*//}"
+kill $pid && wait $pid
+openssl x509 -in tls.crt -key tls.key -days 0 -out expired.crt
+start --public-cert expired.crt --public-key tls.key
+says "a certificate of this node has expired" curl -s "$own/ready"
+says 503 curl -sk "$public/ready"
+kill $pid && wait $pid
+
 "$2" certs certs >/dev/null
 echo 'anonymous = []' >permissions.toml
 start --public-cert tls.crt --public-key tls.key --certs certs/node --permissions permissions.toml

@@ -67,7 +67,7 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
  protected:
   void Start(std::vector<std::string> nodes = {"a", "b", "c"}, size_t workers = 2) {
     HostPlaza(registry_);
-    registry_.With<Http>();
+    registry_.With<Http>(http_options_);
     registry_.With<PublicPort>(options_);
     cluster_ = std::make_unique<sim::Cluster>(
         sim::ClusterOptions{
@@ -101,7 +101,9 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
     return "Authorization: Bearer " + token + "\r\n";
   }
 
-  PublicPortOptions options_ = {.listen = "0.0.0.0:8080", .plain = true};  // Read by Start().
+  // Read by Start().
+  PublicPortOptions options_ = {.listen = "0.0.0.0:8080", .plain = true, .hosts = {"game.example"}};
+  HttpOptions http_options_ = {.hosts = {"game.example"}};
   std::map<std::string, std::vector<std::string>> roles_;
   Registry registry_;
   std::unique_ptr<sim::Cluster> cluster_;

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "troupe/http/server/http_message.h"
+#include "troupe/public_port/public_port.h"
 
 namespace troupe {
 
@@ -19,12 +20,15 @@ class PublicPages {
   // Adds the files below `directory`, except for hidden ones. Blocks.
   static absl::Status Read(const std::string& directory, Files& files);
 
-  explicit PublicPages(const Files& files);  // They outlive this object.
+  explicit PublicPages(const PublicPortOptions& options);  // They outlive this object.
   // Returns nothing if there is no such page.
   std::optional<HttpReply> Show(const HttpRequest& request) const;
 
  private:
-  const Files& files_;
+  HttpReply ShowFile(const std::string& path, const HttpRequest& request) const;
+
+  const PublicPortOptions& options_;
+  const Files& files_ = options_.pages;
   Files tags_;  // For the header ETag.
 };
 

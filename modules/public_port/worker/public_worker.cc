@@ -10,6 +10,7 @@
 namespace troupe {
 namespace {
 
+// Sends the calls of the public port into the cluster, while their share of the memory lasts.
 class PublicOrigin final : public CallOrigin {
  public:
   explicit PublicOrigin(PublicWorker& worker) : worker_(worker), caller_(worker.parts.router) {}

@@ -17,6 +17,7 @@
 #include "troupe/public_port/limits/public_limits.h"
 #include "troupe/public_port/public_port.h"
 #include "troupe/public_port/users/public_users.h"
+#include "troupe/public_port/worker/online_users.h"
 #include "troupe/public_port/worker/public_pages.h"
 #include "troupe/public_port/worker/server_tls.h"
 #include "troupe/rpc/peer_buffers.h"
@@ -33,12 +34,13 @@ struct PublicShared {
   NodeUsers& users;
   std::shared_ptr<ServerTls> tls = nullptr;  // Set before the first connection.
   const Proxies proxies{options.proxies};
-  const PublicPages pages{options.pages};
+  const PublicPages pages{options};
   std::atomic<bool> ready = false;  // What /ready says.
   // Unlike `ready`, it stays true while the whole cluster has trouble, and no other node is better.
   std::atomic<bool> in_cluster = false;
   PublicLimits limits{options.limits};
   RefusalCounts refused = {};
+  OnlineUsers online = {};
   PeerBuffers::Room room = {};  // Apart from that of the cluster's clients.
 };
 
@@ -65,6 +67,7 @@ struct PublicWorker {
   Refusals refusals{host, shared.refused};
   PeerBuffers buffers{host.timer(), shared.room, kUncountedBytes};
   CallLoads loads;
+  // These three are the code of the cluster's port, so both ports have the same JSON and errors.
   JsonCalls calls;
   HttpTopics topics{host, calls};
   NodePages node{self};

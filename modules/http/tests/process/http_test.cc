@@ -375,19 +375,14 @@ TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
   EXPECT_THAT(Ask(0, from_page("/cluster", own, "cross-site")), StartsWith("HTTP/1.1 403"));
   // An attacker can let the host name of his site point to the node's address (DNS rebinding). Then
   // the browser considers requests to the node as requests to his site.
-  EXPECT_THAT(
-      Ask(0, from_page("/cluster", "evil.example:7100", "same-origin")),
-      AllOf(StartsWith("HTTP/1.1 403"), HasSubstr("open this page by the node's IP address")));
-  // Browsers send no Sec-Fetch-Site if the connection is not encrypted. Then the node must
-  // recognize the requests of a foreign site by their other headers.
-  const std::string foreign = " HTTP/1.1\r\nHost: evil.example:7100\r\n";
-  for (const char* path : {"/cluster", "/actors/Account/ann", "/actors/Account"}) {
-    EXPECT_THAT(Ask(0, absl::StrCat("GET ", path, foreign, "\r\n")), StartsWith("HTTP/1.1 403"));
+  EXPECT_THAT(Ask(0, from_page("/cluster", "evil.example:7100", "same-origin")),
+              AllOf(StartsWith("HTTP/1.1 403"), HasSubstr("setting http-hosts")));
+  // A page can hide all signs of a browser, so the name alone decides.
+  const std::string foreign = " HTTP/1.1\r\nHost: evil.example:7100\r\nUser-Agent: curl\r\n\r\n";
+  for (const char* path : {"/", "/cluster", "/cluster/events", "/actors/Account/ann",
+                           "/actors/Account", "/actors/Account/ann/balance"}) {
+    EXPECT_THAT(Ask(0, absl::StrCat("GET ", path, foreign)), StartsWith("HTTP/1.1 403"));
   }
-  const std::string balance = "GET /actors/Account/ann/balance" + foreign;
-  EXPECT_THAT(Ask(0, balance + "User-Agent: Mozilla/5.0 (X11)\r\n\r\n"),
-              StartsWith("HTTP/1.1 403"));
-  EXPECT_THAT(Ask(0, balance + "User-Agent: curl/7.88.1\r\n\r\n"), StartsWith("HTTP/1.1 200"));
   // If a node dies, the dashboard that was loaded from it sends its requests to another node. So
   // each node lets the dashboards of the other nodes read /cluster.
   const auto origin = [](const std::string& site) {
