@@ -135,6 +135,32 @@ groups:
         annotations:
           summary: "Actors have missed messages of topics of {{ $labels.instance }}: `troupe status` names one"
 
+      - alert: TroupePublicPortNotReady
+        expr: troupe_public_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} tells load balancers to send no users: its log and `troupe status` say why"
+
+      - alert: TroupePublicPortFull
+        expr: |
+          troupe_public_connections > 0.9 * troupe_public_connections_max
+          or sum without(reason) (rate(troupe_public_refused_total{reason=~"port-full|evicted"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The public port of {{ $labels.instance }} has little or no room for more connections"
+
+      # Strangers cause a few refusals all the time, and most of them ask for pages that do not exist.
+      - alert: TroupePublicPortRefuses
+        expr: |
+          sum by(cluster, reason) (rate(troupe_public_refused_total{reason!~"unknown-path|tls"}[5m])) > 1
+          > on(cluster) group_left() 0.1 * sum by(cluster) (rate(troupe_public_requests_total[5m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The public ports of cluster {{ $labels.cluster }} refuse {{ $value | humanize }} requests a second for the reason {{ $labels.reason }}: the logs name the setting or rule"
+
       - alert: TroupeLoopBlocked
         expr: rate(troupe_blocked_seconds_total[5m]) > 0.05
         for: 5m

@@ -2,7 +2,8 @@
 import { ActorSearch } from "./actor_search.js";
 import { Connection } from "./connection.js";
 import { html, render, useEffect, useState } from "./htm-preact.js";
-import { Chart, Shards } from "./pictures.js";
+import { Chart, Figures, Shards } from "./pictures.js";
+import { notePublicPorts, PublicPorts } from "./public_port.js";
 import { TopActors } from "./top_actors.js";
 import { count, duration, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
 import { Workflows } from "./workflows.js";
@@ -48,19 +49,15 @@ function Headline({ report, received, lost }) {
 
 // ---- Calls
 
-function Figures({ title, figures, children }) {
-  return html`<section class="panel chart">
-    <h2>${title}</h2>
-    <p class="figures">
-      ${figures.map(([value, label, grade]) => html`<span><b class=${grade}>${value}</b>${` ${label}`}</span>`)}
-    </p>
-    ${children}
-  </section>`;
-}
+// Returns the type whose calls take longest. Over all calls, the many quick ones of a type such as
+// Topic would hide how long users wait.
+const slowestOf = ({ types }) =>
+  types.reduce((a, b) => (b.median_ms > a.median_ms ? b : a), { median_ms: 0, p99_ms: 0 });
 
 function Charts({ calls, samples, marks }) {
   const errors = calls.failed + calls.refused;
   const unit = (ms) => (ms === 0 ? "0" : milliseconds(ms).replace(/\.0+ /, " "));
+  const slowest = slowestOf(calls);
   const common = { samples, marks };
   return html`<div class="charts">
     <${Figures}
@@ -81,10 +78,10 @@ function Charts({ calls, samples, marks }) {
       />
     <//>
     <${Figures}
-      title="Time to answer"
+      title=${`Latency of the slowest type${slowest.type ? `: ${slowest.type}` : ""}`}
       figures=${[
-        [milliseconds(calls.median_ms), "median"],
-        [milliseconds(calls.p99_ms), "99 of 100 calls"],
+        [milliseconds(slowest.median_ms), "median"],
+        [milliseconds(slowest.p99_ms), "p99"],
       ]}
     >
       <${Chart}
@@ -153,7 +150,7 @@ function Node({ node, calls, coordinates, children }) {
   const figures = [
     ["calls/s", rate(calls.calls)],
     ["p99", milliseconds(calls.p99_ms)],
-    ["in progress", count(calls.unanswered)],
+    ["open", count(calls.unanswered)],
     ["actors", count(node.actors || 0)],
     ["memory", percent(node.memory, node.memory_max)],
   ];
@@ -311,8 +308,10 @@ function Troubles({ status, setActor }) {
 const samples = []; // The figures of the last minutes, for the charts.
 const freshSince = new Map(); // When each node took over each shard. The keys are "NODE SHARD".
 
-function noteReport({ calls }, at) {
-  samples.push({ ...calls, at, errors: calls.failed + calls.refused || null });
+function noteReport({ calls, status }, at) {
+  const { median_ms, p99_ms } = slowestOf(calls);
+  const errors = calls.failed + calls.refused || null;
+  samples.push({ ...calls, median_ms, p99_ms, at, errors, ...notePublicPorts(status, at) });
   if (samples.length > SAMPLES_MAX) samples.shift();
 }
 
@@ -377,6 +376,7 @@ function Page() {
     <main class=${lost?.all ? "stale" : ""}>
       ${headline}
       <${Charts} calls=${calls} samples=${samples} marks=${failures} />
+      <${PublicPorts} status=${status} samples=${samples} marks=${failures} />
       <${Nodes} ...${{ report, placement, freshSince, marked }} />
       <section class="panel history">
         <h2>What has happened</h2>

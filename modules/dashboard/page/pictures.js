@@ -90,6 +90,17 @@ export function Chart({ lines, unit, least, samples, marks }) {
   return html`<div ref=${place} aria-hidden="true"></div>`;
 }
 
+// A panel with a chart. Each of the `figures` above it is a value, a label and maybe a grade.
+export function Figures({ title, figures, children }) {
+  return html`<section class="panel chart">
+    <h2>${title}</h2>
+    <p class="figures">
+      ${figures.map(([value, label, grade]) => html`<span><b class=${grade}>${value}</b>${` ${label}`}</span>`)}
+    </p>
+    ${children}
+  </section>`;
+}
+
 function drawShards(canvas, shards, kinds, marked) {
   const columns = shards <= 64 ? 16 : shards <= 512 ? 32 : 64;
   const rows = Math.ceil(shards / columns);

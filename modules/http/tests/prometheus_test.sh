@@ -48,6 +48,19 @@ tests:
           - {labels: '{alertname="TroupeWorkflowsFail", type="A"}', value: 1}
           - {labels: '{alertname="TroupeCompensationsFail", type="C"}', value: 1}
       - {eval_time: 40m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+  # Refusals matter only if they are a large part of the requests.
+  - interval: 1m
+    input_series:
+      - {series: 'troupe_public_requests_total{cluster="shop"}', values: 0+6000x30}
+      - {series: 'troupe_public_refused_total{cluster="shop", reason="origin"}', values: 0+900x30}
+      - {series: 'troupe_public_refused_total{cluster="shop", reason="no-token"}', values: 0+300x30}
+      - {series: 'troupe_public_refused_total{cluster="shop", reason="evicted"}', values: 0+1x30}
+    promql_expr_test:
+      - eval_time: 25m
+        expr: count by(alertname, reason) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TroupePublicPortRefuses", reason="origin"}', value: 1}
+          - {labels: '{alertname="TroupePublicPortFull"}', value: 1}
 END
 promtool test rules "$folder/backups.yml"
 sed -e "s/\"10.0.0.1:7100\".*\]/$(printf '"127.0.0.1:%s", ' "${ports[@]}")]/" -e 's/15s/1s/' \

@@ -31,11 +31,10 @@ TEST_P(RefusalsTest, TheLogTellsAForgottenRuleFromAMisspeltMethodOrType) {
   SocketPeer socket = Login("ann");
   for (const auto& [path, line] : std::vector<std::pair<std::string, std::string>>{
            {"/actors/Stall/ann/secret",
-            "reason=no-rule why=\"there is no rule such as 'Stall.secret"},
-           {"/actors/Stall/ann/ad",
-            "reason=unknown-method why=\"the type Stall has no method ad\""},
+            "reason=no-rule why=there is no rule such as 'Stall.secret"},
+           {"/actors/Stall/ann/ad", "reason=unknown-method why=the type Stall has no method ad"},
            {"/actors/Stal/ann/add", "reason=unknown-type"},
-           {"/actors/Topic/ann/read", "reason=no-rule why=\"no rule names the type Topic\""},
+           {"/actors/Topic/ann/read", "reason=no-rule why=no rule names the type Topic"},
            {"/actors/Stall/bob/add", "reason=forbidden"}}) {
     cluster_->Run(absl::Seconds(10));  // The log has room again.
     Ask(Post(path, "", As(Token("ann"))));

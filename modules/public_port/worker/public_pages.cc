@@ -91,7 +91,7 @@ std::optional<HttpReply> PublicPages::Show(const HttpRequest& request) const {
   if (files_.contains(path + "/index.html")) {
     // The page's relative links need the slash. The new address is relative, too, so it holds
     // behind a proxy that adds a prefix.
-    const kj::String folder = kj::encodeUriComponent(request.path.back().c_str());
+    const kj::String folder = kj::encodeUriComponent(kj::StringPtr(request.path.back().c_str()));
     const std::string query = request.query_text.empty() ? "" : "?" + request.query_text;
     return HttpReply{.status = 302,
                      .content_type = "text/plain",
