@@ -5,7 +5,7 @@ set -euo pipefail
 
 cat "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../LICENSE"
 for package in ca-certificates tzdata libc6 libstdc++6 nlohmann-json3-dev zlib1g-dev \
-  lib{absl,bz2,capnp,cjose,jansson,lz4,rocksdb,snappy,ssl,tomlplusplus,uv1,xxhash,zstd}-dev; do
+  lib{absl,bz2,capnp,lz4,rocksdb,snappy,ssl,tomlplusplus,uv1,xxhash,zstd}-dev; do
   printf '\n==> %s <==\n' "$package"
   cat "/usr/share/doc/$package/copyright" || echo "notices.sh: add the licence of $package yourself" >&2
 done

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kUserPrefix = "user:";
 // The claims of a user must leave room for the other metadata of a call.
-constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax / 2;
+constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax * 3 / 4;
 
 }  // namespace
 
@@ -53,8 +53,10 @@ CallMetadata MetadataOfUser(std::string_view name, const Claims& claims) {
   for (const auto& [claim, value] : claims)
     absl::StrAppend(&lines, absl::Utf8SafeCEscape(claim), "\n", absl::Utf8SafeCEscape(value), "\n");
   if (lines.size() > kPassedClaimsBytesMax) {
-    Throw(Failed(absl::StrCat("the claims to pass on have ", lines.size(),
-                              " bytes, expected at most ", kPassedClaimsBytesMax)));
+    Throw(Failed(absl::StrCat(
+        "the claims to pass on have ", lines.size(), " bytes, expected at most ",
+        kPassedClaimsBytesMax,
+        ": name only the values that methods need, as in --public-claims groups=admin")));
   }
   return CallMetadata().With(kUser, std::string(kUserPrefix).append(name)).With(kUserClaims, lines);
 }

@@ -83,6 +83,14 @@ std::optional<std::string_view> KeyPattern::Match(std::string_view key, const Su
   return key.substr(end_.size());
 }
 
+std::optional<std::string> KeyPattern::KeyFor(const Subject& who, std::string_view rest) const {
+  std::string key;
+  for (const Part& part : parts_) key.append(part.before).append(who.name);
+  key.append(end_).append(open_ ? rest : "");
+  if (!Match(key, who)) return std::nullopt;
+  return key;
+}
+
 std::vector<std::string> KeyPattern::claims() const {
   std::vector<std::string> out;
   for (const Part& part : parts_) out.push_back(part.claim);

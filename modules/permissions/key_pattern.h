@@ -38,8 +38,9 @@ class KeyPattern {
   std::optional<std::string_view> Match(std::string_view key, const Subject& who) const;
 
   std::vector<std::string> claims() const;
-  // Returns the key with `rest` in place of `*`. For a pattern without claims.
-  std::string With(std::string_view rest) const { return open_ ? end_ + std::string(rest) : end_; }
+  // Returns the key with the name of `who` in place of {user}, and `rest` in place of `*`. Returns
+  // nothing if that would be the key of somebody else, because the name has a separator.
+  std::optional<std::string> KeyFor(const Subject& who, std::string_view rest) const;
 
  private:
   struct Part {

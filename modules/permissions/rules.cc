@@ -143,7 +143,9 @@ class RuleReader {
     }
     const Target asked = Find(word);
     Expect(!rule.question, "a rule can ask only one actor");
-    Expect(!asked.key || asked.key->claims().empty(), "the key of an asked actor has no claims");
+    // Another claim may be a list, and each of its items would cost a call.
+    for (const std::string& claim : asked.key ? asked.key->claims() : std::vector<std::string>())
+      Expect(claim == "user", "the key of an asked actor has no claims but {user}");
     if (Expect(asked.method && CanBeAsked(*asked.method),
                "expected a $readOnly method that returns one Bool, and takes at most the texts "
                "`user` and `key`"))
@@ -252,10 +254,10 @@ Rules::Verdict Rules::Judge(const Request& request, const Subject& who) const {
     const auto rest = rule.key ? rule.key->Match(*request.key, who) : request.key;
     if (!rest) continue;
     if (!rule.question) return {true};
-    std::string key =
-        rule.question->key ? rule.question->key->With(*rest) : std::string(*request.key);
-    if (IsPlainKey(key))
-      out.questions.push_back({{rule.question->type, std::move(key)}, rule.question->method});
+    auto key =
+        rule.question->key ? rule.question->key->KeyFor(who, *rest) : std::string(*request.key);
+    if (key && IsPlainKey(*key))
+      out.questions.push_back({{rule.question->type, *std::move(key)}, rule.question->method});
   }
   return out;
 }

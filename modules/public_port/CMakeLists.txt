@@ -1,6 +1,4 @@
-pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
 troupe_module(public_port MODULES fetch http permissions presence
-  DEPENDS PkgConfig::CJOSE PACKAGES cjose jansson
   ROOMS . limits users worker socket server
   PRIVATE_INCLUDES actors/calls/proxied_call.h actors/calls/router.h
     actors/channels/anonymous_group.h actors/node/node_workers.h actors/node/public_files.h

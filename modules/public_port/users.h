@@ -4,8 +4,8 @@
 //   users.allow = {"Cart/{user}", "read RoomEvents/* if Room.isMember"};
 //   users.jwt.keys = "https://login.example.com/.well-known/jwks.json";
 //
-// modules/permissions/README.md describes the rules. A method learns its user from WhoCalls()
-// (actors/who_calls.h).
+// docs/guide/tokens.md describes tokens, and modules/permissions/README.md the rules. A method
+// learns its user from WhoCalls() (actors/who_calls.h).
 #pragma once
 
 #include <functional>
@@ -22,8 +22,8 @@ namespace troupe {
 
 class Host;
 
-inline constexpr size_t kUserNameBytesMax = 255;       // As in OpenID Connect.
-inline constexpr size_t kUserTokenBytesMax = 8 << 10;  // What proxies allow for a header.
+inline constexpr size_t kUserNameBytesMax = 255;        // As in OpenID Connect.
+inline constexpr size_t kUserTokenBytesMax = 16 << 10;  // Entra lists up to 200 groups in a token.
 
 struct User {
   std::string name;  // Empty for an anonymous user, who has no token.
@@ -54,7 +54,9 @@ struct JwtOptions {
   std::string issuer = {};
   std::string audience = {};
   std::string user_claim = "sub";
-  absl::Duration leeway = absl::Seconds(5);  // For clocks that differ.
+  // How far the issuer's clock may differ from the cluster's. A token counts for so long before its
+  // time `nbf`, and after its time `exp`.
+  absl::Duration leeway = absl::Seconds(5);
 };
 
 struct UsersOptions {
@@ -69,7 +71,9 @@ struct UsersOptions {
   // tokens that are no JWTs. It runs on all workers at once, must not block, and has 5 seconds.
   std::function<Task<std::optional<User>>(const LoginAttempt&)> authenticate = nullptr;
 
-  std::vector<std::string> passed_claims = {};  // The claims that methods see. 2 KiB in all.
+  // The claims that methods see, up to 3 KiB in all. "roles" passes on all items of that claim, and
+  // "groups=admin" only this one. Rules see all claims.
+  std::vector<std::string> passed_claims = {};
   // How long an answer of `authenticate` is kept, and how often a rule asks its actor again while a
   // user reads or is present.
   absl::Duration recheck = absl::Seconds(10);

@@ -71,7 +71,7 @@ set(CPACK_DEBIAN_TROUPE_PACKAGE_SHLIBDEPS ON)
 set(CPACK_COMPONENT_TROUPE_DEPENDS tools)
 # All packages that the project of `troupe new` needs.
 set(CPACK_DEBIAN_TROUPE_PACKAGE_DEPENDS "g++ (>= 4:12), cmake (>= 3.24), make, pkgconf, capnproto, \
-libcapnp-dev, libuv1-dev, librocksdb-dev, libcjose-dev, libjansson-dev, zlib1g-dev, \
+libcapnp-dev, libuv1-dev, librocksdb-dev, zlib1g-dev, \
 libabsl-dev, libssl-dev, libgmock-dev, tzdata")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}
@@ -80,12 +80,12 @@ troupe-mpicc, and the project that the command troupe new creates.")
 
 set(CPACK_DEBIAN_NODE_PACKAGE_NAME troupe-node)
 set(CPACK_DEBIAN_NODE_PACKAGE_SECTION admin)
-# A user's node needs RocksDB, cjose and the shared libraries that the command troupe needs, too.
+# A user's node needs RocksDB and the shared libraries that the command troupe needs, too.
 set(CPACK_COMPONENT_NODE_DEPENDS tools)
 file(REAL_PATH "${pkgcfg_lib_ROCKSDB_rocksdb}" rocksdb)
 execute_process(COMMAND dpkg-query --search ${rocksdb} OUTPUT_VARIABLE rocksdb ERROR_QUIET)
 string(REGEX REPLACE ":.*" "" rocksdb "${rocksdb}")
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4, zlib1g, \
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, zlib1g, \
 tzdata, ca-certificates")
 set(CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${from}/postinst)
 set(CPACK_COMPONENT_NODE_DESCRIPTION "framework for distributed actors (nodes as services)

@@ -8,7 +8,7 @@ system=$out/system
 mkdir -p "$out/demo"
 [[ -d $system/usr ]] || {
   mmdebstrap --quiet --variant=extract --architectures=arm64 \
-    --include=libstdc++6,libc6-dev,libcapnp-dev,libuv1-dev,libcjose-dev,libjansson-dev,libabsl-dev,libssl-dev,zlib1g-dev,libgmock-dev \
+    --include=libstdc++6,libc6-dev,libcapnp-dev,libuv1-dev,libabsl-dev,libssl-dev,zlib1g-dev,libgmock-dev \
     "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$system"
   # Absolute links would lead out of the folder.
   find "$system" -lname '/*' | while read -r link; do ln -sfn "$system$(readlink "$link")" "$link"; done

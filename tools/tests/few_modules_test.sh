@@ -17,8 +17,8 @@ lacks() {
   commands=${commands//"$root"/} commands=${commands//"$work"/}
   ! grep -iE -m 3 -o "[^ ]*($2)[^ ]*" <<<"$commands" || fail "$1 needs the above"
 }
-lacks troupe 'rocksdb|cjose|compute|public_port|gtest'
-lacks troupe_testing 'rocksdb|cjose|compute|public_port'
+lacks troupe 'rocksdb|compute|public_port|gtest'
+lacks troupe_testing 'rocksdb|compute|public_port'
 
 # The build has a link include/LAYER/troupe/LAYER to the folder of each of its layers.
 layers=$(cd "$work/include" && echo *)
@@ -27,6 +27,6 @@ layers=$(cd "$work/include" && echo *)
   find "$root/tools" -maxdepth 1 \( -name '*.h' -o -name '*.cc' \) -print0
   find -H "$work"/include/*/troupe/* -mindepth 1 \( -name tests -o -name samples -o -name command \) \
     -prune -o \( -name '*.h' -o -name '*.cc' \) -print0
-} | xargs -0 grep -HE '^#include ["<](troupe|rocksdb|cjose)/' >"$work/includes"
+} | xargs -0 grep -HE '^#include ["<](troupe|rocksdb)/' >"$work/includes"
 ! grep -vE ":#include .troupe/(${layers// /|})/" "$work/includes" ||
   fail "these headers are not in such a build"

@@ -116,7 +116,7 @@ void PublicPort::AddSettings(std::vector<SettingInfo>& table, SettingSources&) c
     table.push_back({limit.name, kNumber, "N", absl::StrCat(options_.limits.*limit.value),
                      "a number from 1 to 1000000000", limit.help, IsLimit});
   }
-  AddUsersSettings(table);
+  AddUsersSettings(table, options_.users);
 }
 
 absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup) {

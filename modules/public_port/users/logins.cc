@@ -38,8 +38,12 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
                               " bytes without control characters")));
   }
   Claims passed;
-  for (const std::string& name : passed_claims)
-    passed.insert(user.claims.lower_bound(name), user.claims.upper_bound(name));
+  for (const std::string_view wanted : passed_claims) {  // "NAME", or "NAME=VALUE" for one item.
+    const size_t equals = wanted.find('=');
+    for (auto [at, end] = user.claims.equal_range(wanted.substr(0, equals)); at != end; ++at) {
+      if (equals == wanted.npos || at->second == wanted.substr(equals + 1)) passed.insert(*at);
+    }
+  }
   user.metadata = MetadataOfUser(user.name, passed);
   return std::make_shared<KnownUser>(std::move(user));
 }
@@ -81,7 +85,10 @@ kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::st
       [this, digest, entry](Found&& found) { return Admit(std::move(found), digest, entry); });
 }
 
+// A token that no key has signed may have a key that the provider has just published, also under an
+// old `kid`. So it waits for the next fetch. Only forgers wait in vain.
 Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
+  const auto tried = node_.keys();
   Found found = co_await Verify(token, address);
   if (!absl::IsNotFound(found.status()) || node_.published() == nullptr) co_return found;
   const uint64_t fetch = node_.published()->Want();
@@ -89,11 +96,11 @@ Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
   ++waiting_;
   KJ_DEFER(--waiting_);
   const absl::Time late = host_.clock().Now() + kUserCheckLimit;
-  for (const auto tried = node_.keys(); node_.keys() == tried;) {
-    if (node_.published()->HasSucceeded(fetch)) break;
+  while (!node_.published()->HasSucceeded(fetch)) {
     if (host_.clock().Now() >= late) co_return absl::UnavailableError("");
     co_await host_.timer().afterDelay(100 * kj::MILLISECONDS);
   }
+  if (node_.keys() == tried) co_return found;
   co_return co_await Verify(token, address);
 }
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/http/json/json_document.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -19,10 +20,11 @@ std::string SafeRedirect(const std::string& url, const WebAnswer& answer) {
   return url.substr(0, url.find_first_of("/?", url.find("//") + 2)) + to;
 }
 
+// Unlike a broken answer, which changes nothing, this is how a provider withdraws all its keys.
 bool IsEmptyKeySet(const std::string& text) {
-  const JoseJson json = ParseJoseJson(text);
-  const json_t* const list = json_object_get(json.get(), "keys");
-  return json_is_array(list) && json_array_size(list) == 0;
+  const JsonDocument document(text);
+  const JsonValue& list = document.root()["keys"];
+  return list.is_list() && list.size() == 0;
 }
 
 }  // namespace
@@ -30,6 +32,10 @@ bool IsEmptyKeySet(const std::string& text) {
 PublishedKeys::PublishedKeys(Host& host, std::string address, Newest<JwtKeys>& keys)
     : host_(host), address_(std::move(address)), keys_(keys), following_(Follow()) {}
 
+// Each fetch is followed by a pause, so no flood of tokens makes the node flood the provider. After
+// the pause, the next fetch begins if the last has failed, a worker wants one, or the keys are old.
+// The workers only set a number, because the public must not put work into the control loop's
+// inbox.
 Task<void> PublishedKeys::Follow() {
   while (true) {
     const uint64_t fetch = ++begun_;

@@ -1,4 +1,5 @@
-// PublishedKeys: fetches the keys at a JWKS address, now and then and when a token names a new one.
+// PublishedKeys: fetches the keys at a JWKS address, now and then, and when a token comes that
+// none of the known keys has signed.
 //
 // Lives on the control loop. While the address fails, the old keys stay.
 #pragma once
@@ -32,8 +33,9 @@ class PublishedKeys {
   Host& host_;
   const std::string address_;
   Newest<JwtKeys>& keys_;
-  std::atomic<uint64_t> wanted_ = 0, begun_ = 0, succeeded_ = 0;
-  std::string text_, trouble_;
+  std::atomic<uint64_t> wanted_ = 0, begun_ = 0, succeeded_ = 0;  // Fetches are numbered from 1.
+  std::string text_;     // The last good answer. The same again keeps the workers' checked tokens.
+  std::string trouble_;  // Why the last fetch has failed, or empty.
   Task<void> following_;
 };
 

@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-void AddUsersSettings(std::vector<SettingInfo>& table);
+void AddUsersSettings(std::vector<SettingInfo>& table, const UsersOptions& options);
 // Lets the settings override the program's options, and checks rules and keys.
 absl::Status ConfigureUsers(const Settings& settings, const Registry& registry,
                             UsersOptions& options);

@@ -48,11 +48,6 @@ TEST(Jwt, AcceptsWhatSignTokenMakesWithAnyOfItsSecrets) {
   EXPECT_ANY_THROW(SignToken({"ann\xff", {}, user.expires}, options));
 }
 
-TEST(Jwt, KeepsAShortHmacFromTheLibrary) {
-  const auto keys = ParseJwtKeys(std::string(64, 's'), KeyForm::kSecret);
-  EXPECT_THAT(OutcomeOf("eyJhbGciOiJIUzUxMiJ9.e30.AA", keys), HasSubstr("too short"));
-}
-
 TEST(Jwt, NothingPublicOrShortCountsAsASecret) {
   const std::string text(64, 'A');
   EXPECT_FALSE(ParseJwtKeys(text, KeyForm::kFile).ok());

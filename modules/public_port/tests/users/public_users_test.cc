@@ -2,12 +2,14 @@
 #include "troupe/public_port/users/public_users.h"
 #include "troupe/actors/client_access.h"
 
+#include <openssl/evp.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
 #include <map>
 
+#include "absl/strings/escaping.h"
 #include "club.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/fetch/web_client.h"
@@ -151,6 +153,22 @@ TEST_F(PublicUsersTest, CallsCarryOnlyTheChosenClaims) {
   EXPECT_THAT(Identify(Token("\x1b[2J")), HasSubstr("without control characters"));
 }
 
+TEST_F(PublicUsersTest, OfManyGroupsCallsCarryOnlyTheChosenOnes) {
+  options.passed_claims = {"groups=admin", "groups=other", "teams"};
+  Start();
+  const auto token_with = [&](const char* list) {
+    User user{"ann", {{"groups", "admin"}}, harness.Now() + absl::Hours(1)};
+    for (int i = 0; i < 200; ++i) user.claims.emplace(list, std::string(36, 'g'));
+    return SignToken(user, options.jwt);
+  };
+  EXPECT_EQ(harness.Await(users->Identify(token_with("groups"), kAddress))->claims.count("groups"),
+            201u);
+  EXPECT_EQ(
+      WhoCalls(harness.Await(users->Identify(token_with("groups"), kAddress))->metadata).claims,
+      (Claims{{"groups", "admin"}}));
+  EXPECT_THAT(Identify(token_with("teams")), HasSubstr("name only the values that methods need"));
+}
+
 TEST_F(PublicUsersTest, ABadFileKeepsTheOldRulesAndAGoodOneEndsReading) {
   options.rules_file = Write("allow = ['read Till']");
   Start();
@@ -220,20 +238,26 @@ TEST_F(PublicUsersTest, AFunctionMayAskActorsAndItsErrorsStayInside) {
 // A provider's key, and a token that it has signed.
 struct ProvidedKey {
   explicit ProvidedKey(const std::string& id) {
-    cjose_err error;
-    cjose_jwk_t* const key = cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, &error);
-    cjose_jwk_set_kid(key, id.data(), id.size(), &error);
-    char* const json = cjose_jwk_to_json(key, false, &error);
-    published = {200, {}, std::string("{\"keys\":[") + json + "]}"};
-    const auto header = ParseJoseJson(R"({"alg":"ES256","kid":")" + id + "\"}");
-    const uint8_t claims[] = R"({"sub":"ann","iss":"i","aud":"a","exp":1e10})";
-    cjose_jws_t* const jws = cjose_jws_sign(key, header.get(), claims, sizeof claims - 1, &error);
-    const char* text = nullptr;
-    cjose_jws_export(jws, &text, &error);
-    token = text;
-    cjose_jws_release(jws);
-    cjose_jwk_release(key);
-    std::free(json);
+    EVP_PKEY* const key = EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519");
+    EVP_MD_CTX* const signing = EVP_MD_CTX_new();
+    unsigned char bytes[64];
+    size_t size = sizeof bytes;
+    const auto encoded = [&] {
+      return absl::WebSafeBase64Escape(std::string(bytes, bytes + size));
+    };
+    EVP_PKEY_get_raw_public_key(key, bytes, &size);
+    published = {200,
+                 {},
+                 R"({"keys":[{"kty":"OKP","crv":"Ed25519","kid":")" + id + R"(","x":")" +
+                     encoded() + "\"}]}"};
+    token = absl::WebSafeBase64Escape(R"({"alg":"EdDSA","kid":")" + id + "\"}") + "." +
+            absl::WebSafeBase64Escape(R"({"sub":"ann","iss":"i","aud":"a","exp":1e10})");
+    EVP_DigestSignInit(signing, nullptr, nullptr, nullptr, key);
+    EVP_DigestSign(signing, bytes, &(size = sizeof bytes),
+                   reinterpret_cast<const unsigned char*>(token.data()), token.size());
+    token += "." + encoded();
+    EVP_MD_CTX_free(signing);
+    EVP_PKEY_free(key);
   }
   WebAnswer published;
   std::string token;
@@ -266,6 +290,27 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   EXPECT_EQ(Identify(second.token), kFine);
   answer = second.published;
   EXPECT_EQ(NoticeAfter(4), "");
+}
+
+TEST_F(PublicUsersTest, ANewKeyUnderAnOldKidCountsAtOnceAndForgersCauseFewFetches) {
+  const ProvidedKey first("1"), second("1");
+  WebAnswer answer = first.published;
+  int fetches = 0;
+  const absl::Time start = harness.Now();
+  WebClient::Of(ClientAccess(harness.client()).host())
+      .SetFake([&](const WebRequest&) -> Task<WebAnswer> {
+        ++fetches;
+        co_return answer;
+      });
+  options.jwt = {.keys = "https://login.example.com/keys", .issuer = "i", .audience = "a"};
+  Start();
+  EXPECT_EQ(Identify(first.token), kFine);
+  answer = second.published;
+  EXPECT_EQ(Identify(second.token), kFine);
+  std::vector<kj::Promise<SharedUser>> flood;
+  for (int i = 0; i < 20; ++i) flood.push_back(users->Identify(first.token, kAddress));
+  for (auto& one : flood) EXPECT_THAT(harness.Fails(kj::mv(one)), HasSubstr("signature is wrong"));
+  EXPECT_LE(fetches, 1 + (harness.Now() - start) / kKeysRefetchPause);
 }
 
 TEST_F(PublicUsersTest, AProviderMayWithdrawAllKeys) {

@@ -69,6 +69,17 @@ TEST(Rules, ClaimsNameKeysTenantsAndRoles) {
   EXPECT_FALSE(Reaches({"Club if {roles}=vip and {user}=bob"}, "ann", "c", claims));
 }
 
+TEST(Rules, AnAskedActorMayBeTheUsersOwnButNeverThatOfAnother) {
+  const auto asked = [](const char* rule, const char* user) {
+    const auto verdict = Parsed({rule})->Judge({.type = capnp::typeId<Club>(), .key = "k"}, {user});
+    return verdict.allowed || verdict.questions.empty() ? "nobody" : verdict.questions[0].actor.key;
+  };
+  EXPECT_EQ(asked("Club if Club.isMember/{user}", "a/b"), "a/b");
+  EXPECT_EQ(asked("Club/* if Club.isMember/of-{user}/*", "a"), "of-a/k");
+  EXPECT_EQ(asked("Club/* if Club.isMember/of-{user}/*", "a/b"), "nobody");
+  EXPECT_EQ(asked("Club if Club.isMember/{user}", ""), "nobody");
+}
+
 TEST(Rules, AClusterRuleForATopicKnowsItsNameLanguageAndVerb) {
   const Rules rules = *Parsed({"read Till/{user}"}, Rules::Scope::kCluster);
   const auto allows = [&](const char* method, const char* name, uint64_t language) {
@@ -114,6 +125,7 @@ TEST(Rules, AMistakeIsAnError) {
       {"Club/{user}.note", "the method comes before the key"},
       {"read Till.paid", "only calls and publish"},
       {"Club if Club.admit", "expected a $readOnly method"},
+      {"Club if Club.isMember/{rooms}", "has no claims but {user}"},
       {"Club if {roles}", "expected a condition"},
       {"Club.*", "expected [read"},
       {"Club if", "expected [read"},
