@@ -27,7 +27,10 @@ function Headline({ report, received, lost }) {
     findings = [{ grade: "bad", text }, ...findings.filter(({ grade }) => grade !== "good")];
   }
   const sentence = ({ grade, text }) => html`<${Dot} grade=${grade} />${text}.`;
-  const advice = (one) => one.advice && html`<span class="muted"> ${one.advice}.</span>`;
+  const withCommands = (text) =>
+    text.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+  const advice = (one) =>
+    one.advice && html`<span class="muted"> ${withCommands(one.advice)}.</span>`;
   const [first, ...rest] = findings;
   return html`<div class="headline ${first.grade}" role="status">
     <h1>${sentence(first)}</h1>

@@ -4,7 +4,10 @@ export const count = (n) => {
   if (n < 10000) return Math.round(n).toLocaleString("en");
   return n < 1e6 ? `${(n / 1e3).toFixed(n < 1e5 ? 1 : 0)}k` : `${(n / 1e6).toFixed(1)}M`;
 };
-export const percent = (part, whole) => (whole ? `${Math.round((100 * part) / whole)} %` : "–");
+export const percent = (part, whole) => {
+  if (!whole) return "–";
+  return part > 0 && part < whole / 100 ? "< 1 %" : `${Math.round((100 * part) / whole)} %`;
+};
 export const plural = (n, noun, nouns = `${noun}s`) => `${count(n)} ${n === 1 ? noun : nouns}`;
 export const rate = (n) => (n > 0 && n < 10 ? n.toFixed(1) : count(n));
 
