@@ -62,8 +62,8 @@ test("the chat", { timeout: 300_000 }, async (t) => {
   t.after(() => browser.close());
   const problems = [];
 
-  async function signIn(name, { password = `secret of ${name}`, only } = {}) {
-    const page = await browser.newPage({ viewport: { width: 900, height: 560 } });
+  async function signIn(name, { password = `secret of ${name}`, only, width = 900 } = {}) {
+    const page = await browser.newPage({ viewport: { width, height: 560 } });
     page.on("pageerror", (error) => problems.push(error.message));
     if (only) await page.route("**/nodes.txt", (route) => route.fulfill({ body: only }));
     await page.goto(nodes.publicUrls[0]);
@@ -108,7 +108,7 @@ test("the chat", { timeout: 300_000 }, async (t) => {
 
   await t.test("loses no post when a node dies, and only a user who cannot return", async () => {
     const victim = await nodeOf(ann);
-    const cleo = await signIn("cleo", { only: nodes.publicUrls[victim] });
+    const cleo = await signIn("cleo", { only: nodes.publicUrls[victim], width: 360 });
     await cleo.getByRole("link", { name: "games" }).click();
     for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob", "cleo"]);
 
@@ -116,6 +116,11 @@ test("the chat", { timeout: 300_000 }, async (t) => {
     await ann.locator("#posts .mine").nth(10).waitFor();
     await nodes.kill(victim);
     await chatting;
+    await say(cleo, "Can anybody hear me?");
+    await shows(cleo, "#waiting span", ["Can anybody hear me?"]);
+    await cleo.getByText("You are offline").waitFor();
+    assert.ok((await cleo.locator("#log").boundingBox()).width > 350, "posts fill a phone");
+    if (SCREENSHOTS) await cleo.screenshot({ path: `${SCREENSHOTS}/chat-phone.png` });
     const all = Array.from({ length: 100 }, (_, n) => `${n + 1}`);
     for (const page of [ann, bob]) {
       await shows(page, "#users li", ["ann", "bob"]);
@@ -124,6 +129,7 @@ test("the chat", { timeout: 300_000 }, async (t) => {
       assert.notEqual(await nodeOf(page), victim);
       assert.deepEqual(await page.evaluate("lists.filter((l) => !l.startsWith('annbob'))"), []);
       await shows(page, "#error", [""]);
+      await shows(page, "#waiting li", []);
     }
     assert.deepEqual(await texts(ann, "#posts li"), await texts(bob, "#posts li"));
   });

@@ -16,8 +16,9 @@ const longestWait = 60_000;
 // So is a request whose node, asked after `silence`, does not say in time that it is ready.
 // After a node has failed to, the next gets longer for a while: the network may be slow.
 const silence = { first: 200, longest: 1_000 };
-// It also gets longer while this client's own large requests or answers may fill the line.
-const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000, fullLine: 4_000 };
+const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000 };
+// A line that this client's large requests or answers fill delays such questions, and loses some.
+const fullLine = { wait: 4_000, tries: 3 };
 const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
@@ -271,20 +272,39 @@ export class Client {
 
   // Rejects if a node that does not answer is not just waiting for a slow method.
   async #watch(node, signal) {
-    const { fetch = globalThis.fetch } = this.#options;
+    let isLineFull = false;
     for (let delay = silence.first; ; delay = Math.min(2 * delay, silence.longest)) {
       await pause(delay, signal);
-      const usual = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
-      const isFull = this.#downloads > 0 || this.#copier.hasLargeRequests;
-      const wait = isFull ? readyWait.fullLine : usual;
-      const asked = within(wait, signal, node, fetch(`${node}/ready`, { signal }));
-      const ready = await asked.catch((error) => {
-        if (!signal.aborted) this.#slowUntil = performance.now() + readyWait.slowFor;
-        throw error;
-      });
-      await ready.body?.cancel();
-      if (ready.status === 503) throw new TroupeError(`${node} is not ready`, "disconnected");
+      const wait = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
+      if (!isLineFull && (await this.#answers(node, wait, signal))) continue;
+      // If another node is as silent, the line is to blame, and starting again would not help.
+      if (!isLineFull && (this.#downloads > 0 || this.#copier.hasLargeRequests)) {
+        const other = this.#nodes[(this.#nodes.indexOf(node) + 1) % this.#nodes.length];
+        isLineFull = !(await this.#answers(other, readyWait.usual, signal).catch(() => true));
+        if (!isLineFull && (await this.#answers(node, wait, signal))) continue;
+      }
+      let answers = false;
+      for (let tries = 0; isLineFull && !answers && tries < fullLine.tries; ++tries) {
+        answers = await this.#answers(node, fullLine.wait, signal);
+      }
+      if (answers) continue;
+      this.#slowUntil = performance.now() + readyWait.slowFor;
+      throw new TroupeError(`${node} does not answer`, "disconnected");
     }
+  }
+
+  // Says whether a node answers within `wait`. Rejects if it is not ready, or the connection fails.
+  async #answers(node, wait, signal) {
+    const { fetch = globalThis.fetch } = this.#options;
+    const connection = new AbortController();
+    const asked = fetch(`${node}/ready`, { signal: connection.signal });
+    const ready = await within(wait, signal, node, asked).catch((error) => {
+      connection.abort();
+      if (!(error instanceof TroupeError)) throw error;
+    });
+    await ready?.body?.cancel();
+    if (ready?.status === 503) throw new TroupeError(`${node} is not ready`, "disconnected");
+    return ready !== undefined;
   }
 
   // Asks all nodes in which cluster they are (docs/protocol.md P1.11).

@@ -3,9 +3,23 @@ import { SocketClient } from "./index.js";
 
 const $ = (selector) => document.querySelector(selector);
 const nodes = ((await (await fetch("nodes.txt")).text()) || location.origin).split(",");
-const showError = (error) => ($("#error").textContent = error.value?.why ?? error.message);
+const wordsOf = (error) => error.value?.why ?? error.message;
+const showError = (error) => ($("#error").textContent = wordsOf(error));
 const currentRoom = () => location.hash.slice(1) || "lobby";
-let client;
+const postTimeout = 300_000; // A post waits so long for the network. No call may take longer.
+
+const client = new SocketClient(nodes, {
+  token: sessionStorage.token, // Without one, the rules allow only to sign in.
+  onState(state, error) {
+    const at = `${client.user} at ${client.node}`;
+    $("#status").textContent = state === "open" && client.user ? at : "";
+    $("#offline").hidden = state !== "connecting";
+    if (state !== "closed") return;
+    if (error && error.status !== 401) return showError(error);
+    sessionStorage.clear(); // The user has signed out, or the token has expired.
+    location.reload();
+  },
+});
 
 // append() takes strings as text, never as HTML, so nobody can post a script.
 function element(tag, ...children) {
@@ -27,12 +41,40 @@ function showPage(id) {
   for (const page of [$("#login"), $("#chat")]) page.hidden = page.id !== id;
 }
 
-function showPost({ who, text }) {
-  const list = $("#posts");
-  const atEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 40;
-  const item = list.appendChild(element("li", element("b", who), element("span", text)));
+function append(list, who, ...content) {
+  const log = $("#log");
+  const atEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 40;
+  const item = list.appendChild(element("li", element("b", who), ...content));
   item.classList.toggle("mine", who === client.user);
-  if (atEnd) list.scrollTop = list.scrollHeight;
+  if (atEnd) log.scrollTop = log.scrollHeight;
+  return item;
+}
+
+function showPost({ who, text }) {
+  append($("#posts"), who, element("span", text));
+}
+
+// Shows a post at once, and marks it as waiting until it comes back from the room.
+async function say(room, text) {
+  const note = element("small", "waiting…");
+  const item = append($("#waiting"), "", element("span", text), note);
+  Object.assign(item.dataset, { room, text });
+  $("#log").scrollTop = $("#log").scrollHeight;
+  try {
+    await client.actor("Room", room).say({ text }, { timeout: postTimeout });
+    setTimeout(() => item.remove(), 2_000); // In case the page has missed the room's message.
+  } catch (error) {
+    const mayHaveRun = error.kind === "disconnected";
+    note.textContent = mayHaveRun ? "perhaps not sent" : `not sent: ${wordsOf(error)}`;
+    item.className = "failed";
+    delete item.dataset.text;
+  }
+}
+
+function onPosted(room, post) {
+  const isIt = ({ dataset }) => dataset.room === room && dataset.text === post.text;
+  if (post.who === client.user) [...$("#waiting").children].find(isIt)?.remove();
+  showPost(post);
 }
 
 function showUsers(users) {
@@ -53,7 +95,7 @@ async function follow(room, left) {
   showUsers(users);
   for await (const { method, params } of events) {
     if (method === "missed") return follow(room, left);
-    if (method === "posted" && params.post.number > seen) showPost(params.post);
+    if (method === "posted" && params.post.number > seen) onPosted(room, params.post);
     if (method === "joined") users.add(params.user);
     if (method === "left") users.delete(params.user);
     if (method !== "posted") showUsers(users);
@@ -62,22 +104,14 @@ async function follow(room, left) {
 
 async function visit(room, left) {
   for (const link of document.links) link.classList.toggle("current", link.hash === `#${room}`);
+  for (const item of $("#waiting").children) item.hidden = item.dataset.room !== room;
   const presence = await client.join("Room", room);
   left.then(() => presence.leave());
   await follow(room, left);
 }
 
-async function chat(token) {
+async function chat() {
   showPage("chat");
-  client = new SocketClient(nodes, {
-    token,
-    onState(state) {
-      $("#status").textContent = state === "open" ? `${client.user} at ${client.node}` : state;
-      if (state !== "closed") return;
-      sessionStorage.clear(); // The user has signed out, or the token has expired.
-      showPage("login");
-    },
-  });
   while (client.state !== "closed") {
     const left = new Promise((resolve) => (window.onhashchange = resolve));
     await visit(currentRoom(), left).catch(showError);
@@ -86,14 +120,13 @@ async function chat(token) {
 }
 
 onSubmit($("#login"), async ({ user, password }) => {
-  const anonymous = new SocketClient(nodes);
-  const login = anonymous.actor("Login", user.trim().toLowerCase());
-  const { token } = await login.signIn({ password }).finally(() => anonymous.close());
-  if ($("#chat").hidden) await chat((sessionStorage.token = token));
+  const { token } = await client.actor("Login", user.trim().toLowerCase()).signIn({ password });
+  client.setToken((sessionStorage.token = token));
+  if ($("#chat").hidden) await chat();
 });
-onSubmit($("#say"), ({ text }) => client.actor("Room", currentRoom()).say({ text }));
+onSubmit($("#say"), ({ text }) => say(currentRoom(), text));
 onSubmit($("#go"), async ({ room }) => (location.hash = room));
 $("#logout").onclick = () => client.close();
 
-if (sessionStorage.token) chat(sessionStorage.token);
+if (sessionStorage.token) chat();
 else showPage("login");

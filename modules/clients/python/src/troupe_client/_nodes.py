@@ -6,6 +6,7 @@ import logging
 import os
 import random
 import re
+import socket
 import ssl
 import threading
 import time
@@ -27,7 +28,9 @@ _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which clu
 # How long a silent node may take to say that it is ready. It gets the longer time if another has
 # just failed to, because the network or the client itself may be slow.
 _READY_SECONDS = (0.3, 1.0)
-_FULL_LINE_SECONDS = 4.0  # The same while this client's large requests or answers may fill the line.
+# A line that this client's large requests or answers fill delays such questions, and loses some.
+_FULL_LINE_SECONDS = 4.0
+_FULL_LINE_TRIES = 3
 _STALLED_SECONDS = 10.0  # How long an answer may stop in its middle.
 _TOKEN_PAUSE_SECONDS = 3.0  # The longest pause before the token function is asked again.
 _LATE_SECONDS = 0.3  # An answer may be so late, so that the node can say who was slow.
@@ -369,7 +372,7 @@ class Nodes:
             await used[-1].send(self._text(node, request, deadline), deadline)
             return used[-1]
 
-        check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
+        check = self._checker(node, deadline) if len(self._nodes) > 1 else None
         try:
             with self._patience.waiting(request.path, len(request.body)) as patience:
                 original = await send(self._take(node))
@@ -399,16 +402,40 @@ class Nodes:
         lines += [f"{name}: {value}" for name, value in request.headers.items()]
         return "\r\n".join(lines).encode() + b"\r\n\r\n" + body
 
-    async def _check(self, node: Node, deadline: float) -> None:
-        """Raises OSError if a node that does not answer is not just waiting for a slow method."""
-        now = time.monotonic()
-        try:
-            is_full = self._downloads or self._patience.has_large_requests
-            patience = _FULL_LINE_SECONDS if is_full else _READY_SECONDS[now < self._slow_until]
-            await self._ask_if_ready(node, min(now + patience, deadline))
-        except OSError:
+    def _checker(self, node: Node, deadline: float) -> Callable[[], Awaitable[None]]:
+        """Returns a function that raises OSError unless a node just waits for a slow method."""
+        is_line_full = False
+        silences = 0
+
+        async def answers(whom: Node, seconds: float) -> bool:
+            try:
+                await self._ask_if_ready(whom, min(time.monotonic() + seconds, deadline))
+            except socket.timeout:
+                return False
+            except OSError:
+                if whom is node:
+                    raise
+            return True
+
+        async def check() -> None:
+            nonlocal is_line_full, silences
+            seconds = _READY_SECONDS[time.monotonic() < self._slow_until]
+            if is_line_full:
+                silences = 0 if await answers(node, _FULL_LINE_SECONDS) else silences + 1
+                if silences < _FULL_LINE_TRIES:
+                    return
+            elif await answers(node, seconds):
+                return
+            elif self._downloads or self._patience.has_large_requests:
+                # If another node is as silent, the line is to blame, and starting again is useless.
+                other = self._nodes[self._nodes.index(node) - 1]
+                is_line_full = not await answers(other, _READY_SECONDS[0])
+                if is_line_full or await answers(node, seconds):
+                    return
             self._slow_until = time.monotonic() + _SLOW_SECONDS
-            raise
+            raise socket.timeout("the node does not answer")
+
+        return check
 
     async def _ask_if_ready(self, node: Node, limit: float) -> None:
         connection = await self._connect(node, limit)  # Older ones may lead to a blocked worker.

@@ -89,7 +89,13 @@ async def first_answer(
                     return original, time.monotonic() - started
                 return copy, time.monotonic() - sent
         if check is not None and time.monotonic() >= check_at:
-            await check()
+            try:
+                await check()
+            except OSError:
+                # The answer may have begun meanwhile, and have filled the line.
+                if await original.answers_within(_TURN_SECONDS):
+                    break
+                raise
             wait = min(2 * wait, wait_max)
             check_at = time.monotonic() + wait
         if time.monotonic() >= started + patience:
