@@ -164,6 +164,7 @@ test("with one node", { concurrency: true }, async (t) => {
         const node = connect(plaza.ports[0], "127.0.0.1").on("error", () => {});
         client.pipe(node).pipe(client);
         client.on("close", () => node.destroy());
+        node.on("close", () => client.destroy());
         cut = () => node.unpipe(client);
       });
       const stall = plaza.login("lou", { urls }).actor("Stall", "lou");
