@@ -5,8 +5,9 @@ import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
+import { SocketClient } from "../../../clients/javascript/index.js";
 import { Ledger } from "./ledger.mjs";
-import { Plaza, many, slowdown, until } from "./plaza.mjs";
+import { Plaza, many, until } from "./plaza.mjs";
 
 test("a ledger holds through a freeze and a kill", async (t) => {
   const plaza = await Plaza.start(t);
@@ -33,12 +34,28 @@ test("a ledger holds behind a balancer that breaks connections and keeps a drain
   await ledger.check();
 });
 
-// Returns the URL of a proxy. `serve` gets each connection.
-async function proxy(serve) {
-  const server = createServer((client) => serve(client.on("error", () => {}).unref()));
-  await once(server.listen(0, "127.0.0.1").unref(), "listening");
-  return `ws://127.0.0.1:${server.address().port}`;
-}
+test("a client tries a balancer again quickly while that chooses a frozen node", async (t) => {
+  // The first socket is welcomed, and then hears nothing more. The others never open.
+  let sockets = 0;
+  class WebSocket {
+    readyState = ++sockets === 1 ? 1 : 0;
+    constructor() {
+      if (this.readyState === 1) queueMicrotask(() => this.onopen());
+    }
+    send(text) {
+      if (JSON.parse(text).type === "hello") this.onmessage({ data: '{"type":"welcome"}' });
+    }
+    close() {}
+  }
+  const waits = [];
+  const onState = (_, error) => error && waits.push(Number(error.message.match(/(\d+) ms/)[1]));
+  const client = new SocketClient("ws://balancer", { WebSocket, onState, heartbeat: 1 });
+  t.after(() => client.close());
+  await until(() => waits.length >= 8);
+  assert.equal(new Set(waits.slice(1, 7)).size, 1);
+  assert.ok(waits[1] < 1_000);
+  assert.equal(waits[7], 1_000, "the line may have become slow");
+});
 
 // Passes 400 kbit/s.
 async function* slowly(source) {
@@ -141,41 +158,6 @@ test("with one node", { concurrency: true }, async (t) => {
       await Promise.all([ended, hear("hal leaves")]);
     },
 
-    async "a long answer and a long request pass a slow line"() {
-      const urls = await proxy((client) => {
-        pipeline(client, slowly, connect(plaza.ports[0], "127.0.0.1"), slowly, client, () => {});
-      });
-      // Without parts and `wait`, each attempt is given up until the patience has doubled enough.
-      let drops = 0;
-      const onState = (state) => (drops += state === "connecting");
-      const stall = plaza.login("kim", { urls, onState }).actor("Stall", "kim");
-      await stall.value();
-      drops = 0;
-      assert.equal((await stall.big({ bytes: 100_000 })).text.length, 100_000);
-      await stall.say({ topic: "slow", text: "x".repeat(170_000) });
-      assert.ok(drops <= 1, "a busy machine may cause one, but each message would");
-    },
-
-    async "a client tries a balancer again quickly while that chooses a frozen node"() {
-      let freeze, cut;
-      const attempts = [];
-      const urls = await proxy((client) => {
-        if (freeze && attempts.push(performance.now()) <= 4) return;
-        const node = connect(plaza.ports[0], "127.0.0.1").on("error", () => {});
-        client.pipe(node).pipe(client);
-        client.on("close", () => node.destroy());
-        node.on("close", () => client.destroy());
-        cut = () => node.unpipe(client);
-      });
-      const stall = plaza.login("lou", { urls }).actor("Stall", "lou");
-      await stall.value();
-      await setTimeout(3_000); // The client measures the round trip.
-      freeze = true;
-      cut();
-      assert.deepEqual(await stall.add({ by: 1 }), { value: 1 });
-      assert.ok(attempts[4] - attempts[0] < 3_500 * slowdown, "the usual patience takes 4 s");
-    },
-
     async "one client signs in, and changes its user"() {
       const client = plaza.login("", { token: undefined });
       await assert.rejects(client.actor("Stall", "max").add(), { status: 401 });
@@ -207,4 +189,22 @@ test("with one node", { concurrency: true }, async (t) => {
     },
   };
   await Promise.all(Object.entries(cases).map(([name, run]) => t.test(name, run)));
+
+  await t.test("a long answer and a long request pass a slow line", async () => {
+    const line = createServer((client) => {
+      pipeline(client, slowly, connect(plaza.ports[0], "127.0.0.1"), slowly, client, () => {});
+    });
+    await once(line.listen(0, "127.0.0.1").unref(), "listening");
+    let drops = 0;
+    const onState = (state) => (drops += state === "connecting");
+    const client = plaza.login("kim", { urls: `ws://127.0.0.1:${line.address().port}`, onState });
+    const stall = client.actor("Stall", "kim");
+    await stall.value();
+    drops = 0;
+    assert.equal((await stall.big({ bytes: 150_000 })).text.length, 150_000);
+    await stall.say({ topic: "slow", text: "x".repeat(100_000) });
+    // Without parts, the client would give up until its patience had doubled three times.
+    assert.ok(drops <= 1, "only a pause of a busy machine may end a connection");
+    client.close();
+  });
 });
