@@ -8,6 +8,7 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
 
@@ -19,6 +20,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -29,6 +31,10 @@
 
 namespace troupe {
 namespace {
+
+// What rocksdb::DB::Open() fills. Either way, the caller owns the database.
+using OpenedDb =
+    std::conditional_t<ROCKSDB_MAJOR >= 10, std::unique_ptr<rocksdb::DB>, rocksdb::DB*>;
 
 // This file names the format of the store. RocksDB ignores the file. The number in kFormat changes
 // when older programs can no longer read the store.
@@ -362,16 +368,16 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
     if (auto made = Make(); !made.ok()) return made;
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
-  rocksdb::DB* db = nullptr;
+  OpenedDb db = nullptr;
   const rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
   auto opened = rocksdb::DB::Open(options, path_, &db);
   const bool full = opened.IsNoSpace();
   if (full) opened = rocksdb::DB::OpenForReadOnly(options, path_, &db);
   if (!opened.ok()) return ToStatus(opened, path_);
   read_only_ = full;
-  db_.reset(db);
+  db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
   std::lock_guard snapshots(mutex_);
-  return open_db_ = db;
+  return open_db_ = db_.get();
 }
 
 absl::StatusOr<bool> RecordFiles::Exists() const {
@@ -391,11 +397,10 @@ absl::Status RecordFiles::Make() const {
   if (error) return SystemError(path_, absl::StrCat("remove ", unfinished), error.value());
   rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
   options.create_if_missing = true;
-  rocksdb::DB* db = nullptr;
+  OpenedDb db = nullptr;
   auto made = rocksdb::DB::Open(options, unfinished, &db);
   if (!made.ok()) return ToStatus(made, path_);
-  made = db->Close();
-  delete db;
+  made = std::unique_ptr<rocksdb::DB>(std::move(db))->Close();
   if (!made.ok()) return ToStatus(made, path_);
   int failed = WriteFile(absl::StrCat(unfinished, "/", kFormatFile), absl::StrCat(kFormat, "\n"));
   if (failed == 0) failed = SyncDirectory(unfinished);
