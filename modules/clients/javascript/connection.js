@@ -12,10 +12,11 @@ const patience = { waiting: 500, idle: 1_000, hello: 1_000, doublings: 5 };
 const slack = { freeBytes: 1_024, bytesPerMs: 8, most: 2_000 };
 // How long a connection may take to open, in the first `tries`. Then the time doubles.
 const opening = { usual: 1_000, tries: 4 };
-// The same at a URL that has just become silent. It may be that of a load balancer, which sends
-// some of the attempts to the frozen node again. They must be given up quickly, because a browser
-// opens only one WebSocket to a host at a time.
-const reopening = { least: 100, roundTrips: 4, tries: 6 };
+// A URL that has become silent gets shorter tries. It may be that of a load balancer, which sends
+// some of them to the frozen node again. They cannot run side by side, because a browser opens only
+// one WebSocket to a host at a time. After the first `tries`, some are long, because the line may
+// have become slow.
+const reopening = { least: 100, roundTrips: 4, tries: 12, longEvery: 4 };
 const pingEvery = 5_000; // Also while messages come, because the node's pings wait behind them (S4).
 const transferLasts = 5_000; // After its last sign, a slow transfer counts as under way for so long.
 const steadyAfter = 10_000; // A connection that has lasted so long makes up for earlier failures.
@@ -45,7 +46,7 @@ export class Connection {
   #silentNode; // Its URL, until the next welcome.
   #silentOpenings = 0;
   #roundTrip = 0; // Of late, if it was long.
-  #bestRoundTrip = 0;
+  #bestRoundTrip = Infinity; // Of all connections, because nodes are busy when clients move.
   #openedAt;
   #heardAt;
   #askedAt; // Undefined unless the node has been silent since a ping or the hello.
@@ -156,6 +157,7 @@ export class Connection {
   }
 
   #sayHello() {
+    this.#silentOpenings = 0;
     this.#askedAt = this.#pingedAt = performance.now();
     const hello = { token: this.#token, session: this.#session, connection: ++this.#number };
     this.send(JSON.stringify({ type: "hello", ...hello, parts: true, clock: clock() }));
@@ -218,8 +220,8 @@ export class Connection {
     this.#renewBefore(performance.now() + 1_000 * (welcome.expires ?? Infinity));
     if (this.state === "open") return;
     this.#openedAt = performance.now();
-    this.#bestRoundTrip = this.#openedAt - this.#pingedAt;
-    this.#excusedUntil = this.#silentOpenings = 0;
+    this.#bestRoundTrip = Math.min(this.#bestRoundTrip, this.#openedAt - this.#pingedAt);
+    this.#excusedUntil = 0;
     this.#silentNode = undefined;
     this.#setState("open");
     this.#owner.onOpen();
@@ -280,22 +282,20 @@ export class Connection {
     // This program may have been too busy to read the answer.
     if (!lastChance) return this.#after(20 + Math.min(now - due, wait), () => this.#watch(true));
     const node = this.#nodes[this.#index];
-    if (isOpening) {
-      ++this.#silentOpenings;
-    } else {
-      ++this.#silences;
-      this.#silentNode = node;
-    }
+    if (isOpening) ++this.#silentOpenings;
+    else ++this.#silences;
+    this.#silentNode = node;
     this.#moveOn(lost(`no answer from ${node} within ${Math.round(wait)} ms`), 0);
   }
 
   #timeToOpen() {
-    const isSuspect = this.#silentNode === this.#nodes[this.#index];
-    if (isSuspect && this.#silentOpenings < reopening.tries) {
-      return reopening.least + reopening.roundTrips * this.#bestRoundTrip;
+    const doubled = (times) => opening.usual * 2 ** Math.min(times, patience.doublings);
+    if (this.#silentNode !== this.#nodes[this.#index] || this.#bestRoundTrip === Infinity) {
+      return doubled(Math.max(this.#silentOpenings + 1 - opening.tries, 0));
     }
-    const doublings = this.#silentOpenings - (isSuspect ? reopening.tries : opening.tries - 1);
-    return opening.usual * 2 ** Math.min(Math.max(doublings, 0), patience.doublings);
+    const longTries = (this.#silentOpenings - reopening.tries) / reopening.longEvery;
+    if (longTries >= 0 && Number.isInteger(longTries)) return doubled(longTries);
+    return reopening.least + reopening.roundTrips * this.#bestRoundTrip;
   }
 
   #timeToAnswer() {

@@ -51,10 +51,10 @@ test("a client tries a balancer again quickly while that chooses a frozen node",
   const onState = (_, error) => error && waits.push(Number(error.message.match(/(\d+) ms/)[1]));
   const client = new SocketClient("ws://balancer", { WebSocket, onState, heartbeat: 1 });
   t.after(() => client.close());
-  await until(() => waits.length >= 8);
-  assert.equal(new Set(waits.slice(1, 7)).size, 1);
+  await until(() => waits.length >= 14);
+  assert.equal(new Set(waits.slice(1, 13)).size, 1);
   assert.ok(waits[1] < 1_000);
-  assert.equal(waits[7], 1_000, "the line may have become slow");
+  assert.equal(waits[13], 1_000, "the line may have become slow");
 });
 
 // Passes 400 kbit/s.
