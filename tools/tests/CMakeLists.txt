@@ -64,6 +64,19 @@ troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_
 troupe_add_test(docs_runbooks_test COMMAND ${here}/docs/check_runbooks.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
 troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
+# Runs the commands that these pages show, and compares their output.
+set(guide calls embedding failure groups large-state providing queries schemas speed state streams time
+  transactions web-services workflows)
+set(samples bank counter embedded hello leaderboard savings shop trade)
+list(TRANSFORM guide REPLACE ".+" "docs/guide/\\0.md")
+list(TRANSFORM samples REPLACE ".+" "samples/\\0/README.md")
+file(GLOB patterns CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/patterns/*.md)
+if(PYTHON3)
+  troupe_script_test(docs_transcripts_test docs/transcripts.py $<TARGET_FILE_DIR:troupe>
+    docs/shop.md ${guide} ${patterns} ${samples}
+    NEEDS troupe troupe-alarm troupe-bank troupe-count troupe-counter troupe-examples troupe-examples-client
+          troupe-hello troupe-in-threads troupe-leaderboard troupe-savings troupe-shop troupe-trade)
+endif()
 
 # Builds users' projects with an installed copy of troupe. Left out in builds with a sanitizer,
 # because the users' programs would need the sanitizer's runtime, too.

@@ -21,8 +21,9 @@ FOR_MODULES = re.compile(r"//.*\bFor (troupe's own )?modules\b")
 
 # The guide names these modules as examples, so they must build outside this tree.
 EXAMPLE_MODULES = ["dashboard", "fetch", "reminders", "state_map"]
-APPLICATIONS = ["README.md", "docs/tutorial.md", "docs/guide/*.md", "modules/*/README.md",
-                "samples/**/*", "modules/*/samples/**/*", "tools/new/*", "tools/tests/install/*"]
+APPLICATIONS = ["README.md", "docs/tutorial.md", "docs/shop.md", "docs/guide/*.md",
+                "docs/patterns/*.md", "modules/*/README.md", "samples/**/*",
+                "modules/*/samples/**/*", "tools/new/*", "tools/tests/install/*"]
 # These are not applications, and may also include the headers for modules. The word count's demo is
 # a tool that inspects a cluster while it kills nodes; its application is node.cc. The crowd
 # of the sample "signals" simulates a hundred machines on one event loop.

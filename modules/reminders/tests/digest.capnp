@@ -1,4 +1,4 @@
-# The example of docs/guide/time.md: a user's daily digest.
+# A user's daily digest.
 @0xd41c7be35a92f017;
 
 using Troupe = import "/troupe/actors/troupe.capnp";

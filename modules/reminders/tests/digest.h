@@ -1,4 +1,4 @@
-// The example of docs/guide/time.md: a user's daily digest.
+// A user's daily digest.
 #pragma once
 
 #include <cstdint>

@@ -4,14 +4,6 @@ file(GLOB schemas CONFIGURE_DEPENDS *.capnp)
 troupe_schema(testing_tests ${schemas} ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
 target_include_directories(testing_tests PRIVATE . ${PROJECT_SOURCE_DIR}/samples/bank)
 
-# Tests of the code that docs/guide shows.
-troupe_test(guide_test SOURCES guide/guide_test.cc DEPENDS troupe::testing troupe::all)
-troupe_schema(guide_test guide/guide.capnp)
-file(GLOB sources CONFIGURE_DEPENDS guide/*_page_test.cc)
-troupe_joined_tests(guide SOURCES ${sources} DEPENDS troupe::testing troupe::all)
-troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp guide/device.capnp box_office.capnp)
-target_include_directories(guide_tests PRIVATE .)
-
 troupe_test(fuzzer_test SOURCES fuzzer/crash.cc fuzzer/fuzzer_test.cc fuzzer/update_test.cc
   fuzzer/values_test.cc DEPENDS troupe::testing troupe::all TIMEOUT 600)
 troupe_schema(fuzzer_test fuzzer/shop.capnp fuzzer/suspect.capnp fuzzer/twin.capnp)
@@ -19,10 +11,16 @@ troupe_schema(fuzzer_test fuzzer/shop.capnp fuzzer/suspect.capnp fuzzer/twin.cap
 set_source_files_properties(fuzzer/crash.cc PROPERTIES COMPILE_OPTIONS -g1 SKIP_PRECOMPILE_HEADERS ON)
 
 # A Fuzzer searches the samples.
-set(samples bank chat counter leaderboard order savings)
+set(samples bank chat counter leaderboard savings)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/tests/\\0_test.cc" OUTPUT_VARIABLE sources)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/\\0/\\0.capnp" OUTPUT_VARIABLE schemas)
 list(APPEND sources ${PROJECT_SOURCE_DIR}/samples/tests/alarm_test.cc)
 troupe_joined_tests(searched SOURCES ${sources} DEPENDS troupe::testing troupe::all TIMEOUT 600
   LAUNCHER nice)
 troupe_schema(searched_tests ${schemas})
+
+# The tests of the tutorial's shop, and of the examples in docs/guide and docs/patterns.
+set(sources examples/tests/guide_test.cc examples/tests/patterns_test.cc shop/shop_test.cc tests/trade_test.cc)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/samples/)
+troupe_joined_tests(examples SOURCES ${sources} DEPENDS examples_schemas troupe::testing troupe::all
+  TIMEOUT 600 LAUNCHER nice)

@@ -1,4 +1,4 @@
-# The example of docs/guide/testing.md: a box office sells or holds seats, and buyers get mail.
+# A box office sells or holds seats, and buyers get mail.
 @0xe1c47d05b3a98f26;
 
 using Troupe = import "/troupe/actors/troupe.capnp";

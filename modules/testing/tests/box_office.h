@@ -1,4 +1,4 @@
-// BoxOfficeActor: the actor that docs/guide/testing.md tests.
+// BoxOfficeActor: an actor for the tests of the harness.
 #pragma once
 
 #include <string>

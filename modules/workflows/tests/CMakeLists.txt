@@ -1,6 +1,5 @@
 troupe_cluster_tests(workflows fetch_test_actors ops_test_helpers troupe::testing)
 troupe_schema(workflows_tests agency.capnp billing.capnp)
-troupe_script_test(workflows_order_test order_test.sh troupe troupe-order)
 troupe_test_node(troupe-trips SOURCES trips.cc DEPENDS troupe::all)
 troupe_schema(troupe-trips trips.capnp)
 troupe_script_test(workflows_listing_test listing_test.sh troupe troupe-trips)

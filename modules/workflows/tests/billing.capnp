@@ -1,4 +1,4 @@
-# The example of docs/guide/workflows.md.
+# The actors of billing.h.
 @0xb3e1d07a5c92f648;
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("billing");

@@ -1,4 +1,4 @@
-// The example of docs/guide/workflows.md: a plan with a monthly loop, and a child for each invoice.
+// A billing service: a plan with a monthly loop, and a child for each invoice.
 #pragma once
 
 #include "billing.troupe.h"

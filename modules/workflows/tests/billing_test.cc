@@ -1,4 +1,4 @@
-// The guide's example in a Harness, which replays each workflow at each wake.
+// The billing service in a Harness, which replays each workflow at each wake.
 #include "billing.h"
 
 #include <gmock/gmock.h>

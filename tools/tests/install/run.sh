@@ -2,7 +2,7 @@
 # run.sh BUILD CXX: installs the build into a temporary directory, and builds user projects with the
 # installed copy alone: that of `troupe new`, and one with a module of its own. It also checks the
 # modules that the guide names as examples. With TEST_SIZE=full, this folder and the samples
-# counter and pi follow, and two builds with pkg-config.
+# counter, shop and pi follow, and two builds with pkg-config.
 set -euo pipefail
 
 build=$1 compiler=$2
@@ -65,6 +65,14 @@ check_client() {
   fi
 }
 check_client "$work/counter/build/count"
+# Builds the shop as its README says. The fuzzer must find the bug that the tutorial plants.
+"$work/installed/bin/troupe" new "$work/shop"
+cp -r "$here"/../../../samples/shop/* "$work/shop"
+rm "$work"/shop/counter*
+sed -i 's/counter/shop/g' "$work/shop/CMakeLists.txt"
+patch -d "$work/shop" -p1 <"$work/shop/bug.patch"
+build_project shop
+grep -q 'paid, but never shipped' <<<"$("$work/shop/build/shop_test" 2>&1 || true)"
 copy_project "$here/../../../modules/compute/samples/pi"
 build_project pi
 "$work/installed/bin/troupe" run -n 4 "$work/pi/build/pi" | grep -q '^3\.14159265358'

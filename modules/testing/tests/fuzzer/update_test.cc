@@ -1,4 +1,4 @@
-// Harness and Fuzzer update a program while it runs. docs/guide/testing.md shows some of this code.
+// Harness and Fuzzer update a program while it runs.
 #include <gmock/gmock.h>
 
 #include "shop.troupe.h"

@@ -1,0 +1,39 @@
+// CustomerActor: runs a customer's orders. Its key is the customer's name.
+#pragma once
+
+#include "absl/strings/str_format.h"
+#include "config.h"
+#include "shop.troupe.h"
+
+class CustomerActor final : public Customer::Actor {
+ public:
+  static Task<uint64_t> Order(Workflow& flow) {
+    const ShopConfig& config = flow.Use<ShopConfig>();
+
+    // Take the products out of the cart. If the order fails, they go back on the shelf.
+    const std::vector<Line::Value> lines = co_await flow.Get<Cart>(flow.key()).CheckOut();
+    if (lines.empty()) throw Refused::Error({.reason = "the cart is empty"});
+    uint64_t cents = 0;
+    for (const Line::Value& line : lines) {
+      flow.OnFailure(flow.Later(flow.Get<Product>(line.product)).PutBack(line.count));
+      cents += line.cents;
+    }
+
+    // Charge the customer. If the order fails, the payment is refunded.
+    const std::string payment = flow.RandomId();
+    const std::string body = absl::StrFormat(R"({"payment": "%s", "cents": %d})", payment, cents);
+    const troupe::WebRequest charge{.url = config.payments + "/charges", .body = body};
+    const troupe::WebRequest refund{.url = config.payments + "/refunds", .body = body};
+    const auto answer = co_await flow.Undoable(Fetch(flow, charge), flow.Later(refund));
+    if (answer.status >= 300) throw Refused::Error({.reason = "the card was declined"});
+
+    // Wait for the warehouse.
+    const auto shipped = co_await flow.Receive<Customer::Shipped>(config.shipping_time);
+    if (shipped.timed_out()) throw Refused::Error({.reason = "not shipped in time"});
+    flow.Step("record", [cents, parcel = shipped->parcel](CustomerActor& self) {
+      self.state_.spent += cents;
+      self.state_.parcels.push_back(parcel);
+    });
+    co_return cents;
+  }
+};

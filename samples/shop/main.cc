@@ -1,0 +1,15 @@
+#include "troupe/actors/main.h"
+#include "cart.h"
+#include "customer.h"
+#include "product.h"
+#include "troupe/public_port/public_port.h"
+
+int main(int argc, char** argv) {
+  return troupe::Main(argc, argv)
+      .Host<ProductActor>()
+      .ProvideFlags<ShopConfig>()
+      .Host<CartActor>()
+      .Host<CustomerActor>()
+      .With<troupe::PublicPort>()
+      .Run();
+}
