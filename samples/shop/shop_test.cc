@@ -35,7 +35,7 @@ TEST(Shop, RefundsAnOrderThatIsNotShippedInThreeDays) {
 std::string AnyOrder(Scenario& scenario) { return scenario.OneOf({"1", "2"}); }
 
 TEST(Shop, LosesNeitherTeaNorMoney) {
-  Fuzzer fuzzer;
+  Fuzzer fuzzer({.seeds = 100});
   fuzzer.Host<ProductActor>();
   fuzzer.Host<CartActor>();
   fuzzer.Host<CustomerActor>();
