@@ -24,6 +24,10 @@ struct CallerInfo {
   bool is_public = false;  // The first call came through a public port.
   std::string user;  // The user of the public port. Empty for an anonymous user, who has no token.
   Claims claims;     // The claims of the user's token that the port passes on.
+  // The address of that user, also behind a trusted proxy. It is an IPv4 address, or an IPv6
+  // network such as "2001:db8::/64", because one machine may use all addresses of that. Many people
+  // may share an address, so use it for limits and logs, and not for rights.
+  std::string address;
   std::string certificate;  // The name in the certificate of a client of the cluster.
   // True if that user or client has made this very call, false if an actor has.
   bool is_direct = false;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/storage_quota.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/credentials.h"
@@ -23,6 +24,20 @@ namespace {
 // A call to an actor of the same shard can run on the caller's stack. This is the limit for the
 // depth of such nested calls. A deeper call waits for the event loop.
 constexpr size_t kLocalDepthMax = 64;
+
+// A user of a public port can call through all nodes at once, so only the actor can see to it that
+// the user leaves room in its mailbox.
+constexpr size_t kMailboxOfOwnerMax = kMailboxMax / 4;
+
+bool OwnerHasItsPart(const Mailbox& mailbox, const InboundCall& call) {
+  const std::string_view owner = PublicOwnerOf(call.header().metadata);
+  size_t count = 0;
+  for (size_t i = 0; !owner.empty() && i < mailbox.size(); ++i) {
+    const InboundCall* waiting = mailbox.at(i).call.get();
+    count += waiting != nullptr && PublicOwnerOf(waiting->header().metadata) == owner;
+  }
+  return count >= kMailboxOfOwnerMax;
+}
 
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
@@ -194,6 +209,10 @@ inline std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall
     }
   }
   const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
+  if (!from_actor && waiting >= kMailboxOfOwnerMax && OwnerHasItsPart(mailbox_, call)) {
+    return Overloaded(absl::StrCat(kMailboxOfOwnerMax, " calls of this user or address wait for ",
+                                   self_.Name(), "; call again later"));
+  }
   if (waiting < kMailboxMax || waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call))
     return std::nullopt;
   return Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
@@ -595,7 +614,11 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   const CallHeader& header = call->header();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->unattended = IsUnattended(header.id);
-  turn_->metadata = header.metadata;
+  // A replay may begin with the caller's retry, whose address or claims differ from the first
+  // run's.
+  const bool replays_call =
+      turn_->is_replay && kept_.begun != nullptr && kept_.begun->kind == BegunTurn::Kind::kCall;
+  turn_->metadata = (replays_call ? kept_.begun->header : header).metadata;
   turn_->context.emplace(call->params(), origins_.OfTurns());
   turn_->call = kj::mv(call);
   if (header.claim != nullptr) BeginTentative(header);

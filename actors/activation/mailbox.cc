@@ -4,9 +4,45 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/channels/held_letter.h"
 
 namespace troupe {
+namespace {
+
+// Returns true if `call`, of a public port's `owner`, has to run after `earlier`.
+bool MustFollow(const InboundCall& call, std::string_view owner, const InboundCall& earlier) {
+  const CallHeader &own = call.header(), &other = earlier.header();
+  const std::string_view other_owner = PublicOwnerOf(other.metadata);
+  if (other_owner == owner || other.claim != nullptr) return true;
+  if (IsFromActor(earlier)) return false;
+  // An anonymous session keeps the order of its calls even if its address changes (C8).
+  return other_owner.empty() ||
+         (own.sending.sender == other.sending.sender && own.sending.lane == other.sending.lane);
+}
+
+// Returns the index, up to `last`, at which the owners of a public port take turns (C20): a new
+// call overtakes the second and later waiting calls of others. So a user who floods a slow actor
+// delays another by one call, and not by its whole backlog.
+size_t PlaceAmongOwners(const Mailbox& mailbox, const InboundCall& call, size_t last) {
+  const std::string_view owner = last < 2 ? "" : PublicOwnerOf(call.header().metadata);
+  if (owner.empty()) return last;
+  size_t index = last;
+  for (; index > 0; --index) {
+    const InboundCall* earlier = mailbox.at(index - 1).call.get();
+    if (earlier != nullptr && MustFollow(call, owner, *earlier)) break;
+  }
+  absl::flat_hash_set<std::string_view> in_this_round;
+  for (; index < last; ++index) {
+    const InboundCall* other = mailbox.at(index).call.get();
+    if (other == nullptr || IsFromActor(*other)) continue;
+    if (!in_this_round.insert(PublicOwnerOf(other->header().metadata)).second) break;
+  }
+  return index;
+}
+
+}  // namespace
 
 const InboundCall* Mailbox::FirstCall() const {
   return entries_.empty() ? nullptr : at(0).call.get();
@@ -40,7 +76,7 @@ void Mailbox::CountOut(const InboundCall& call) {
 
 // Returns the index for a new call of a client. That is usually the end. But within a long backlog
 // of other entries, the calls of clients alternate with these, so that they do not all miss their
-// deadlines (C20). They never overtake each other.
+// deadlines (C20). That never changes their order among themselves.
 size_t Mailbox::PlaceForClient() const {
   constexpr size_t kNeverOvertaken = 64;
   if (size() <= kNeverOvertaken + 2 * calls_of_clients_) return size();
@@ -52,7 +88,8 @@ size_t Mailbox::PlaceForClient() const {
 
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
-  const size_t index = IsFromActor(*call) ? size() : PlaceForClient();
+  const size_t index =
+      IsFromActor(*call) ? size() : PlaceAmongOwners(*this, *call, PlaceForClient());
   CountIn(*call);
   entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
 }

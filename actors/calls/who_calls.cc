@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 
@@ -27,6 +28,7 @@ CallerInfo WhoCalls(const CallMetadata& metadata) {
   out.certificate = metadata.Find(kCertificate);
   const std::string_view user = metadata.Find(kUser);
   out.is_public = !user.empty();
+  out.address = metadata.Find(kCallerAddress);
   if (!user.starts_with(kUserPrefix)) return out;
   out.user = user.substr(kUserPrefix.size());
   // Each claim is two escaped lines, its name and its value: see MetadataOfUser().

@@ -25,6 +25,8 @@ struct TopicMessage {
   params @2 :Data;  # A Cap'n Proto message in standard framing, followed by its RefTable
                     # (call.capnp).
   user @3 :Text;    # The user of the public port who has published. Only the topic sets it.
+  owner @4 :UInt64; # A hash of the user or address whose call at a public port has caused the
+                    # message, also through actors, or 0. The port charges the deliveries to it.
 }
 
 interface Topic {

@@ -80,12 +80,18 @@ class RuleReader {
  public:
   RuleReader(const RuleNames& names, Rules::Scope scope, const std::string& text)
       : names_(names), is_public_(scope == Rules::Scope::kPublic) {
-    const std::vector<std::string> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
+    std::vector<std::string> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
+    if (const auto limit = std::ranges::find(words, "limit"); limit != words.end()) {
+      ReadLimit({limit + 1, words.end()}, text);
+      words.erase(limit, words.end());
+    }
     size_t at = words.size() > 1 && ReadVerb(words[0]) ? 1 : 0;
     ReadTarget(words.empty() ? "" : words[at++]);
     for (const char* joint = "if"; at < words.size(); at += 2, joint = "and") {
       if (Expect(words[at] == joint && at + 1 < words.size(), kForm)) ReadCondition(words[at + 1]);
     }
+    Expect(!rule.limit || (is_public_ && rule.verb != Verb::kPass),
+           "only public rules to call, read, publish or join have a limit");
     if (!is_public_) CheckForCluster();
   }
 
@@ -94,7 +100,7 @@ class RuleReader {
 
  private:
   static constexpr char kForm[] =
-      "expected [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION]";
+      "expected [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION] [limit COUNT/PERIOD]";
 
   struct Target {
     std::string type_name, method_name;
@@ -150,6 +156,22 @@ class RuleReader {
                "expected a $readOnly method that returns one Bool, and takes at most the texts "
                "`user` and `key`"))
       rule.question = Rule::Question{asked.id, *asked.method, asked.key};
+  }
+
+  void ReadLimit(const std::vector<std::string>& words, const std::string& text) {
+    const std::map<std::string, absl::Duration> periods = {{"second", absl::Seconds(1)},
+                                                           {"minute", absl::Minutes(1)},
+                                                           {"hour", absl::Hours(1)},
+                                                           {"day", absl::Hours(24)}};
+    const std::pair<std::string, std::string> rate =
+        absl::StrSplit(words.empty() ? "" : words[0], absl::MaxSplits('/', 1));
+    const bool per_address = words.size() == 3 && words[1] == "per" && words[2] == "address";
+    uint32_t count = 0;
+    if (Expect(absl::SimpleAtoi(rate.first, &count) && count > 0 && periods.contains(rate.second) &&
+                   (words.size() == 1 || per_address),
+               "expected a rule to end like `limit 5/minute` or `limit 5/minute per address`, with "
+               "second, minute, hour or day"))
+      rule.limit = Rule::Limit{count, periods.at(rate.second), per_address, text};
   }
 
   void CheckForCluster() {
@@ -262,6 +284,17 @@ Rules::Verdict Rules::Judge(const Request& request, const Subject& who) const {
   return out;
 }
 
+std::vector<const Rule::Limit*> Rules::LimitsOn(const Request& request, const Subject& who) const {
+  const auto has = [&who](const auto& claim) { return who.Has(claim.first, claim.second); };
+  std::vector<const Rule::Limit*> out;
+  for (const Rule& rule : rules_) {
+    if (!rule.limit || !Covers(rule, request) || !std::ranges::all_of(rule.needs, has)) continue;
+    if (!rule.key || (request.key && rule.key->Match(*request.key, who)))
+      out.push_back(&*rule.limit);
+  }
+  return out;
+}
+
 bool Rules::Names(const Request& request) const {
   return std::ranges::any_of(rules_, [&](const Rule& rule) { return Covers(rule, request); });
 }
@@ -297,6 +330,7 @@ absl::StatusOr<Rules> Rules::Parse(const std::vector<std::string>& texts, const 
     const std::string place = absl::StrCat("rule \"", text, "\": ");
     if (!read.mistake.empty()) return absl::InvalidArgumentError(place + read.mistake);
     if (!read.unknown.empty()) out.unknown_.push_back(place + read.unknown);
+    out.has_limits_ |= read.rule.limit.has_value();
     out.rules_.push_back(std::move(read.rule));
   }
   for (Rule& rule : out.rules_) {

@@ -2,6 +2,7 @@
 // port are written in this language, which README.md describes.
 //
 //   [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION [and CONDITION]...]
+//       [limit COUNT/PERIOD [per address]]
 //
 // Pure and immutable. Errors: InvalidArgument, quoting the rule.
 #pragma once
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "capnp/schema.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/permissions/key_pattern.h"
@@ -46,6 +48,15 @@ struct Rule {
     std::optional<KeyPattern> key;  // If not set, the key of the request.
   };
 
+  // How often one user may make the requests that the rule covers. Anonymous users count by
+  // address.
+  struct Limit {
+    size_t count = 0;
+    absl::Duration period = {};
+    bool per_address = false;  // Users count by address, too.
+    std::string rule = {};     // Its whole text.
+  };
+
   Verb verb = Verb::kCall;
   uint64_t type = 0;      // 0 if no schema has the name.
   std::string type_name;  // "*" for all types.
@@ -53,6 +64,7 @@ struct Rule {
   std::optional<KeyPattern> key;
   Claims needs;
   std::optional<Question> question;
+  std::optional<Limit> limit;
 };
 
 class Rules {
@@ -81,6 +93,10 @@ class Rules {
     std::vector<Question> questions = {};  // Otherwise, one yes to these allows the request.
   };
   Verdict Judge(const Request& request, const Subject& who) const;
+  // Returns the limits of all rules that cover the request, even if another rule allows it without
+  // one. Whatever an asked actor would answer, its rule counts.
+  std::vector<const Rule::Limit*> LimitsOn(const Request& request, const Subject& who) const;
+  bool has_limits() const { return has_limits_; }
   // Returns true if a rule has the verb, type and method, for whatever key and caller.
   bool Names(const Request& request) const;
 
@@ -96,6 +112,7 @@ class Rules {
  private:
   std::vector<Rule> rules_;
   std::vector<std::string> unknown_;
+  bool has_limits_ = false;
 };
 
 // Returns a name such as "Stock.look".

@@ -17,15 +17,18 @@
 
 namespace troupe {
 
-// Each node counts for itself. An address is an IPv4 address or an IPv6 /64.
+// Limits count for an *owner*: the user, or the address of an anonymous client. An address is an
+// IPv4 address or an IPv6 /64. Each node counts for itself. See docs/guide/public-limits.md.
 struct PublicLimitOptions {
-  // Requests per second. Twice as many may come at once. Thousands of users may share an address.
+  // Requests per second. Twice as many may come at once, and each 4 KiB count as another request.
   size_t user_rate = 500;
-  size_t address_rate = 20'000;
-  size_t user_connections = 64;  // Sockets and streams of events.
-  size_t address_connections = 20'000;
-  size_t connections = 1'000'000;  // The node's file descriptors and memory may allow fewer.
-  size_t body_bytes = 256 << 10;   // Of a request, or of a message on a socket.
+  size_t address_rate = 2'000;  // Users do not count here, so any number may share an address.
+  // Deliveries per second that the calls of one owner may cause: messages times their readers.
+  size_t fan_out_rate = 20'000;
+  size_t user_connections = 64;        // Sockets and streams of events.
+  size_t address_connections = 2'000;  // Those without a user.
+  size_t connections = 1'000'000;      // The node's file descriptors and memory may allow fewer.
+  size_t body_bytes = 256 << 10;       // Of a request, or of a message on a socket.
 };
 
 struct PublicPortOptions {

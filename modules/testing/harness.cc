@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/pool_key.h"
@@ -43,7 +44,7 @@ std::string Disguised(const std::string& key) { return "harness-" + key; }
 
 class UserAdmission final : public Interceptor {
   void Before(CallInfo& call) override {
-    for (const char* key : {kUser, kUserClaims}) {
+    for (const char* key : {kUser, kUserClaims, kCallerAddress}) {
       const std::string value(call.metadata.Find(Disguised(key)));
       if (value.empty()) continue;
       call.received = call.metadata = call.metadata.With(Disguised(key), "").With(key, value);
@@ -500,10 +501,10 @@ void Harness::AdmitUsers() {
   if (!std::exchange(admits_users_, true)) registry_.Intercept(std::make_shared<UserAdmission>());
 }
 
-CallOptions Harness::AsUser(std::string_view name, const Claims& claims) {
+CallOptions Harness::AsUser(std::string_view name, const Claims& claims, std::string_view address) {
   AdmitUsers();
   CallOptions out;
-  const CallMetadata user = MetadataOfUser(name, claims);
+  const CallMetadata user = MetadataOfUser(name, claims).With(kCallerAddress, address);
   for (const auto& [key, value] : user.entries())
     out.metadata = out.metadata.With(Disguised(key), value);
   return out;

@@ -156,7 +156,8 @@ class Harness : public Awaiting<Harness> {
   }
   // Returns options for calls as a user of a public port, or as an anonymous user if `name` is
   // empty: Get<Cart>("ann", AsUser("ann")). Methods see the user in WhoCalls(). No rules apply.
-  CallOptions AsUser(std::string_view name, const Claims& claims = {});
+  CallOptions AsUser(std::string_view name, const Claims& claims = {},
+                     std::string_view address = "");
   // Creates an object that actors can call; see Client::Observe().
   template <typename T, typename... Args>
   Observer<T> Observe(Args&&... args) {

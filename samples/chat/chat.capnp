@@ -3,11 +3,12 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 
 interface Login $Troupe.actor(state = "LoginState") {
   # The key is a user's name. The first call sets the password.
-  signIn @0 (password :Text) -> (token :Text) $Troupe.throws(["Refused"]);
+  signIn @0 (password :Text $Troupe.secret) -> (token :Text $Troupe.secret)
+      $Troupe.throws(["Refused"]);
 }
 struct LoginState {
   salt @0 :Text;
-  hash @1 :Text;
+  hash @1 :Text $Troupe.secret;
 }
 
 interface Room $Troupe.actor(state = "RoomState") {

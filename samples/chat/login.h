@@ -1,17 +1,51 @@
 // LoginActor: checks the password of one user, and signs the token that the public port asks for.
+//
+// Anybody may call it, so it is built such that one stranger cannot keep others from signing in:
+//
+// - The rule in node.cc limits the attempts of each address. That is what stops guessing.
+// - A wrong guess has no effect on the name. If it locked the name or made it wait, a stranger
+// could
+//   lock its owner out.
+// - An address gets only one of the node's few slots for hashing, so the others stay free.
 #pragma once
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
-#include <atomic>
+#include <memory>
+#include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "chat.troupe.h"
+#include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users.h"
+
+// The right to compute one hash, which takes a core for a fifth of a second, and 16 MiB.
+class HashSlot {
+ public:
+  // Returns null if all slots of this process are taken, or if `address` has one already.
+  static std::shared_ptr<HashSlot> Take(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    if (holders_.size() >= kSlots || !holders_.insert(address).second) return nullptr;
+    return std::shared_ptr<HashSlot>(new HashSlot(address));
+  }
+  ~HashSlot() {
+    const std::lock_guard lock(mutex_);
+    holders_.erase(address_);
+  }
+
+ private:
+  static constexpr size_t kSlots = 3;
+  explicit HashSlot(std::string address) : address_(std::move(address)) {}
+
+  const std::string address_;
+  static inline std::mutex mutex_;  // Actors run on several threads.
+  static inline std::set<std::string> holders_;
+};
 
 class LoginActor final : public Login::Actor {
  public:
@@ -26,27 +60,28 @@ class LoginActor final : public Login::Actor {
     if (state_.salt.empty()) state_.salt = NewSalt();
     const std::string hash = co_await HashInTurn(password);
     if (state_.hash.empty()) state_.hash = hash;
-    if (CRYPTO_memcmp(hash.data(), state_.hash.data(), hash.size()) != 0) {
-      co_await context().Sleep(absl::Seconds(2));  // The next guess at this name waits, too.
+    if (CRYPTO_memcmp(hash.data(), state_.hash.data(), hash.size()) != 0)
       throw Refused::Error({"This name has another password."});
-    }
 
     const troupe::User user{.name = name, .expires = context().Now() + absl::Hours(24)};
     co_return troupe::SignToken(user, context().Use<troupe::JwtOptions>());
   }
 
-  struct Hashing {
-    ~Hashing() { --hashing_; }
-  };
-  // The hash is slow on purpose, so it runs on another thread, and a node makes two at a time.
+  // The hash is slow on purpose, so it runs on another thread. The wait for a slot is short,
+  // because this actor serves nobody else meanwhile, not even the owner of the name.
   Task<std::string> HashInTurn(std::string password) {
-    for (int tries = 0; ++hashing_ > 2; ++tries) {
-      --hashing_;
-      if (tries == 20) throw Refused::Error({"Too many are signing in. Try again."});
-      co_await context().Sleep(absl::Milliseconds(250));
+    const std::string address = troupe::WhoCalls(context()).address;
+    std::shared_ptr<HashSlot> slot = HashSlot::Take(address);
+    for (int tries = 0; slot == nullptr; ++tries) {
+      if (tries == 30) throw Refused::Error({"Too many are signing in. Try again."});
+      co_await context().Sleep(absl::Milliseconds(100));
+      slot = HashSlot::Take(address);
     }
-    const Hashing counted;
-    auto hash = context().Offload([password, salt = state_.salt] { return Hash(password, salt); });
+    // The work owns the slot, because it goes on even if the caller has given up.
+    auto hash = context().Offload([slot = std::move(slot), password, salt = state_.salt]() mutable {
+      const auto held = std::move(slot);
+      return Hash(password, salt);
+    });
     co_return co_await hash;
   }
 
@@ -72,6 +107,4 @@ class LoginActor final : public Login::Actor {
   static unsigned char* Bytes(std::string& text) {
     return reinterpret_cast<unsigned char*>(text.data());
   }
-
-  static inline std::atomic<int> hashing_ = 0;
 };

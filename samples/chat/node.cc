@@ -8,8 +8,9 @@
 
 int main(int argc, char** argv) {
   troupe::PublicPortOptions port;
-  port.users.anonymous = {"Login.signIn"};
-  port.users.allow = {"Room/*", "join Room/*", "read RoomEvents/*"};
+  // Names are free here, so the limit counts by address even for those who have signed in.
+  port.users.anonymous = {"Login.signIn limit 20/minute per address"};
+  port.users.allow = {"Room.look", "Room.say limit 300/minute", "join Room/*", "read RoomEvents/*"};
   if (const char* secret = std::getenv("CHAT_SECRET")) port.users.jwt.secret = secret;
   port.origins = {"*"};  // A page may use every node. No cookie lets other sites act for a user.
   port.pages = {

@@ -130,8 +130,17 @@ Task<void> TopicFeed::FollowEnd() {
     auto awaited = reader_.Await(end_);
     const TopicPage page = co_await awaited;
     end_ = Learn(when_asked, page) ? page.end() : known_.span.end();
+    if (shared_.on_new_message) NoteNew(page);
     auto woken = Wake(at_end_);
     co_await woken;
+  }
+}
+
+void TopicFeed::NoteNew(const TopicPage& page) {
+  for (size_t i = 0; i < page.owners.size(); ++i) {
+    const MessageCache::Message* const message = Find(page.first + i);
+    if (message != nullptr && page.owners[i] != 0)
+      shared_.on_new_message(topic_, page.owners[i], message->json.size());
   }
 }
 

@@ -39,6 +39,7 @@ class TopicFeed {
   };
 
   Task<void> FollowEnd();
+  void NoteNew(const TopicPage& page);
   void Want(uint64_t number);
   Task<void> FetchWanted();
   Task<void> Fetch(uint64_t number);
@@ -69,6 +70,7 @@ struct TopicFeeds::Shared {
   const size_t bytes_max, feeds_max;
   MessageCache cache = {};
   uint64_t reads = 0;
+  Note on_new_message = nullptr;
   std::map<ActorId, std::optional<TopicFeed>> feeds = {};
   std::set<ActorId> left = {};  // Feeds that have lost their last reader since the last sweep.
   bool sweeps = false;

@@ -52,6 +52,8 @@ std::unique_ptr<TopicCursor> TopicFeeds::Follow(uint64_t language_id,
   return feed->Follow(std::move(language), from, std::move(wake));
 }
 
+void TopicFeeds::OnNewMessage(Note note) { shared_->on_new_message = std::move(note); }
+
 TopicFeeds::Counts TopicFeeds::counts() const {
   return {shared_->feeds.size(), shared_->cache.bytes(), shared_->reads};
 }

@@ -71,6 +71,11 @@ class TopicFeeds {
                                       std::string_view name, TopicPlace from,
                                       std::function<void()> wake);
 
+  // `note` learns of each message that a user of a public port has caused, when it is new and about
+  // to go to all readers. `owner` is as in TopicPage::owners.
+  using Note = std::function<void(const ActorId& topic, uint64_t owner, size_t bytes)>;
+  void OnNewMessage(Note note);
+
   struct Counts {
     size_t feeds = 0;
     size_t bytes = 0;

@@ -115,16 +115,19 @@ kj::Promise<void> HttpConnection::ReceiveBody(HttpBody& body) {
   body_waits_ = false;
   used_ += body.Take(unused());
   if (body.ended()) return ReadyNow();
+  if (buffers_ == nullptr)
+    return ReceiveRest(body, on_held).AsPromise().then([this] { on_held(0); });
   auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
   auto ended = transfer->Ended();
-  auto received = ReceiveRest(body, *transfer).AsPromise().exclusiveJoin(kj::mv(ended));
+  auto hold = [&counted = *transfer](size_t bytes) { counted.Hold(bytes); };
+  auto received = ReceiveRest(body, hold).AsPromise().exclusiveJoin(kj::mv(ended));
   return received.attach(kj::mv(transfer)).catch_([&body](kj::Exception&& e) {
     body.problem = ProblemOf(e, false);
   });
 }
 
 // Takes memory and time only for what has come, so that announcing a large body reserves nothing.
-Task<void> HttpConnection::ReceiveRest(HttpBody& body, PeerBuffers::Transfer& transfer) {
+Task<void> HttpConnection::ReceiveRest(HttpBody& body, std::function<void(size_t bytes)> hold) {
   if (request_.expects_continue) {
     auto written = Write("HTTP/1.1 100 Continue\r\n\r\n");
     co_await written;
@@ -132,7 +135,7 @@ Task<void> HttpConnection::ReceiveRest(HttpBody& body, PeerBuffers::Transfer& tr
   const kj::TimePoint began = timer_.now();
   for (size_t count = 1; !body.ended(); ++count) {
     const size_t have = body.text.size();
-    transfer.Hold(have);
+    hold(have);
     auto more = Receive(std::clamp(have / 2, kFirstReadBytes, kReadBytesMax),
                         began + TimeForTransfer(have));
     const bool came = co_await more;
@@ -154,13 +157,14 @@ kj::Promise<void> HttpConnection::Write(std::string text) {
     auto late = timer_.afterDelay(TimeForTransfer(bytes)).then([]() -> kj::Promise<void> {
       return Overloaded("the transfer took too long");
     });
+    if (buffers_ == nullptr) on_held(bytes);
     if (buffers_ == nullptr || !buffers_->Counts(bytes)) return late;
     auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
     auto ended = transfer->Ended();
     transfer->Hold(bytes);
     return late.exclusiveJoin(kj::mv(ended)).attach(kj::mv(transfer));
   });
-  return written.exclusiveJoin(kj::mv(stuck)).attach(kj::mv(kept));
+  return written.exclusiveJoin(kj::mv(stuck)).attach(kj::mv(kept)).then([this] { on_held(0); });
 }
 
 kj::Promise<void> HttpConnection::Send(HttpReply reply) {

@@ -32,7 +32,7 @@ inline kj::Duration TimeOnSlowestLine(size_t bytes) {
 
 class HttpConnection {
  public:
-  // `timer` and `buffers` outlive this object. `buffers` may be null if all transfers are small.
+  // `timer` and `buffers` outlive this object. `buffers` may be null: see `on_held`.
   HttpConnection(kj::Timer& timer, PeerBuffers* buffers, kj::Own<kj::AsyncIoStream> stream,
                  HttpSizes sizes)
       : timer_(timer), buffers_(buffers), sizes_(sizes), stream_(kj::mv(stream)) {}
@@ -43,6 +43,10 @@ class HttpConnection {
   Task<void> Serve(std::function<kj::Promise<HttpReply>()> answer);
   // Is told the reply to a request that never reaches `answer`, because its head cannot be read.
   std::function<void(const HttpReply&)> on_bad_head;
+
+  // Without PeerBuffers, this is told how much memory an unfinished body or an unread answer holds,
+  // and the owner of the connection ends it if that is too much.
+  std::function<void(size_t bytes)> on_held = [](size_t) {};
 
   // ---- For `answer`
   HttpRequest& request() { return request_; }
@@ -63,7 +67,7 @@ class HttpConnection {
   kj::Promise<bool> Receive(size_t bytes_max, kj::TimePoint deadline);
   Task<std::optional<HttpReply>> ReceiveHead(kj::Duration idle_limit);
   kj::Promise<void> ReceiveBody(HttpBody& body);
-  Task<void> ReceiveRest(HttpBody& body, PeerBuffers::Transfer& transfer);
+  Task<void> ReceiveRest(HttpBody& body, std::function<void(size_t bytes)> hold);
   kj::Promise<void> Write(std::string text);
   kj::Promise<void> Send(HttpReply reply);
   Task<void> SendEvents(HttpReply reply);

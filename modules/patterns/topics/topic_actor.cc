@@ -7,12 +7,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/authorizer.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_letters.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/patterns/topics/topic_part.h"
+#include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/patterns/topics/topic_waits.h"
 #include "troupe/rpc/status.h"
 
@@ -132,6 +134,9 @@ kj::Promise<void> Topic::publish(PublishContext call) {
   const ListCaller caller = ListCaller::Of(context());
   TopicPart& topic = TopicPart::Of(context());
   CallMetadata publisher = Credentials(context().Metadata());
+  // Only the address tells anonymous publishers apart. That of a user is not stored.
+  if (PublicOwnerOf(publisher).empty())
+    publisher = publisher.With(kCallerAddress, context().Metadata().Find(kCallerAddress));
   if (caller.is_client && !publisher.Find(kUser).empty())
     publisher = publisher.With(kDirectCaller, "true");
   std::vector<TopicMessage> messages;
@@ -220,7 +225,8 @@ kj::Promise<void> Topic::read(ReadContext call) {
   auto list = out.initMessages(static_cast<unsigned>(messages.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     WriteMessage(messages[i], list[i]);
-    // Readers do not learn for whom an actor has published.
+    list[i].setOwner(HashOfOwner(PublicOwnerOf(messages[i].publisher)));
+    // Readers do not get the name of the user for whom an actor has published.
     if (messages[i].publisher.Find(kDirectCaller).empty()) continue;
     const std::string user(messages[i].publisher.Find(kUser));
     list[i].setUser({user.c_str(), user.size()});

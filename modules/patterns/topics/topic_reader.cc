@@ -9,6 +9,7 @@
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -22,6 +23,7 @@ TopicPage DecodeTopicPage(const Payload& results) {
   TopicPage page{SpanIn(in), in.getFirst(), {}};
   for (auto one : in.getMessages()) {
     TopicMessage& out = page.messages.emplace_back(ReadMessage(one));
+    page.owners.push_back(one.getOwner());
     const auto user = one.getUser();
     if (user.size() > 0) out.publisher = out.publisher.With(kUser, {user.begin(), user.size()});
   }
@@ -39,6 +41,8 @@ void WarnOfTopic(const Log& log, const ActorId& topic, const kj::Exception& erro
 }
 
 }  // namespace
+
+uint64_t HashOfOwner(std::string_view owner) { return owner.empty() ? 0 : HashedId(owner).lo; }
 
 TopicReader::TopicReader(Host& host, kj::Own<CallOrigin> origin, ActorId topic,
                          CallMetadata metadata)

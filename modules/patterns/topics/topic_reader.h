@@ -20,6 +20,9 @@ inline constexpr absl::Duration kTopicWaitMax = absl::Seconds(55);
 // The key of the metadata with which a node reads by its own right. Clients cannot set it.
 inline constexpr char kReadByNode[] = "troupe-read-by-node";
 
+// Returns what stands for a result of PublicOwnerOf() in the messages that readers get. 0 for none.
+uint64_t HashOfOwner(std::string_view owner);
+
 inline TopicSpan SpanIn(schema::Topic::ReadResults::Reader in) {
   return {in.getLog(), in.getOldest(), in.getNext(), in.getParent(), in.getFork()};
 }
@@ -28,6 +31,7 @@ struct TopicPage {
   TopicSpan span;
   uint64_t first = 0;                  // The number of the first of `messages`.
   std::vector<TopicMessage> messages;  // Their publisher has only kUser.
+  std::vector<uint64_t> owners = {};   // For each message, a HashOfOwner().
 
   TopicPlace end() const { return {span.log, first + messages.size()}; }
 };

@@ -6,7 +6,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "troupe/actors/worker/address_counts.h"
 
 namespace troupe {
 namespace {
@@ -35,6 +34,13 @@ std::string PeerText(const in6_addr& ip) {
   char text[INET6_ADDRSTRLEN];
   if (IN6_IS_ADDR_V4MAPPED(&ip)) return inet_ntop(AF_INET, ip.s6_addr + 12, text, sizeof text);
   return std::string("[") + inet_ntop(AF_INET6, &ip, text, sizeof text) + "]";
+}
+
+std::string AddressOfOwner(in6_addr ip) {
+  if (IN6_IS_ADDR_V4MAPPED(&ip)) return PeerText(ip);
+  std::fill_n(ip.s6_addr + 8, 8, 0);
+  char text[INET6_ADDRSTRLEN];
+  return std::string(inet_ntop(AF_INET6, &ip, text, sizeof text)) + "/64";
 }
 
 }  // namespace
@@ -73,7 +79,8 @@ std::string Proxies::ClientOf(std::string_view peer, std::string_view forwarded_
     client = PeerText(*ip);
     forwarded_for = forwarded_for.substr(0, last == 0 ? 0 : last - 1);
   }
-  return CountedPart(client);
+  const auto ip = IpIn(client);
+  return ip ? AddressOfOwner(*ip) : client;
 }
 
 }  // namespace troupe

@@ -19,9 +19,10 @@ class Proxies {
   explicit Proxies(const std::vector<std::string>& networks);  // Leaves out other texts.
 
   bool Has(std::string_view peer) const;  // `peer` is "host:port".
-  // Returns the CountedPart() of the nearest address that is no proxy. Each proxy appends its own
-  // peer to X-Forwarded-For, so the client may have made up all entries before that.
-  std::string ClientOf(std::string_view peer, std::string_view forwarded_for) const;
+  // Returns the nearest address that is no proxy. Each proxy appends its own peer to
+  // X-Forwarded-For, so the client may have made up all entries before that. For IPv6 it returns a
+  // network such as "2001:db8::/64", because one machine may use all addresses of that.
+  std::string ClientOf(std::string_view peer, std::string_view forwarded_for = "") const;
 
  private:
   struct Range {

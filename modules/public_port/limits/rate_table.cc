@@ -14,12 +14,16 @@ absl::Time& RateTable::PaidUntil(absl::Time now, std::string_view key) {
   return entry->second = std::max(entry->second, now);
 }
 
-absl::Duration RateTable::Wait(absl::Time now, std::string_view key) {
-  return std::max(PaidUntil(now, key) + each_ - kBurst - now, absl::ZeroDuration());
+absl::Duration RateTable::Wait(absl::Time now, std::string_view key, Rate rate) {
+  return std::max(PaidUntil(now, key) + rate.each - rate.burst - now, absl::ZeroDuration());
 }
 
-void RateTable::Charge(absl::Time now, std::string_view key, size_t requests) {
-  PaidUntil(now, key) += each_ * requests;
+void RateTable::Charge(absl::Time now, std::string_view key, Rate rate, size_t requests) {
+  PaidUntil(now, key) += rate.each * requests;
+}
+
+void RateTable::Refund(absl::Time now, std::string_view key, Rate rate, size_t requests) {
+  PaidUntil(now, key) -= rate.each * requests;
 }
 
 }  // namespace troupe

@@ -51,8 +51,12 @@ constexpr RefusalRow kRefusalRows[] = {
      LogLevel::kWarning},
     {PublicReason::kPortFull, "port-full", 503, "public-connections", LogLevel::kWarning},
     {PublicReason::kEvicted, "evicted", 503, "public-connections", LogLevel::kWarning},
+    {PublicReason::kBuffers, "buffers-full", 503, "memory", LogLevel::kWarning},
     {PublicReason::kOpenCalls, "open-calls", 429, "", LogLevel::kWarning},
     {PublicReason::kSubscriptions, "subscriptions", 429, "", LogLevel::kWarning},
+    {PublicReason::kSubscriptionsFull, "subscriptions-full", 429, "memory", LogLevel::kWarning},
+    {PublicReason::kRuleLimit, "rule-limit", 429, "public-rules", LogLevel::kInfo},
+    {PublicReason::kFanOut, "fan-out", 429, "public-fan-out-rate", LogLevel::kWarning},
 
     {PublicReason::kUnchecked, "unchecked", 503, "", LogLevel::kWarning},
     {PublicReason::kOverloaded, "overloaded", 503, "", LogLevel::kWarning},

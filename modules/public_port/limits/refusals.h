@@ -47,8 +47,12 @@ enum class PublicReason : uint8_t {
   kAddressConnections,
   kPortFull,
   kEvicted,
+  kBuffers,
   kOpenCalls,
   kSubscriptions,
+  kSubscriptionsFull,
+  kRuleLimit,
+  kFanOut,
   // Trouble of the node.
   kUnchecked,
   kOverloaded,

@@ -1,8 +1,12 @@
 #include "troupe/public_port/server/public_node.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/public_files.h"
 #include "troupe/actors/node/status_of_node.h"
@@ -18,6 +22,17 @@ namespace {
 constexpr size_t kAcceptsPerMillisecond = 32;
 constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client retries a longer call elsewhere.
 constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
+// The system would buffer megabytes for each client that does not read, where no limit sees them.
+constexpr int kUnsentBytesOfSystem = 64 << 10;
+constexpr size_t kToldOfAddressPerSecond = 10;
+
+// The refusals that can hit others than the one who has caused them. One user who is over its own
+// rate is no trouble of the cluster.
+constexpr PublicReason kTurningAway[] = {
+    PublicReason::kPortFull,    PublicReason::kEvicted,
+    PublicReason::kBuffers,     PublicReason::kSubscriptionsFull,
+    PublicReason::kAddressRate, PublicReason::kAddressConnections};
+constexpr absl::Duration kTurningAwayShownFor = absl::Seconds(30);
 
 // A node that drains keeps its sockets: if they all moved while its shards do, both would crawl.
 bool IsInCluster(NodeSelf& node) {
@@ -38,6 +53,20 @@ void AddFigures(const std::vector<std::pair<std::string, uint64_t>>& figures,
     entry.setName(name.c_str());
     entry.setValue(value);
   }
+}
+
+// Answers one request with `why`, unless it is a check of a load balancer.
+kj::Promise<void> AnswerWithoutSeat(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                                    HttpReply why, HttpReply of_ready) {
+  auto http =
+      kj::heap<HttpConnection>(timer, nullptr, kj::mv(stream), HttpSizes{.head_bytes = 16 << 10});
+  auto served =
+      http->Serve([&request = http->request(), why, of_ready]() -> kj::Promise<HttpReply> {
+        request.closes = true;
+        if (HasPath(request, "/health")) return Healthy();
+        return HttpReply(HasPath(request, "/ready") ? of_ready : why);
+      });
+  return kj::mv(served).AsPromise().attach(kj::mv(http));
 }
 
 kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {
@@ -85,10 +114,9 @@ void PublicNode::OnMap(const SharedMap&, const Introduction&) {
   shared_->ready = node_.WhyNotReady().empty();
   shared_->in_cluster = IsInCluster(node_);
   if (std::exchange(serves_, true)) return;
-  const size_t strangers = std::max<size_t>(ConnectionsMax() / 2 / node_.workers().size(), 8);
   for (size_t i = 0; i < node_.workers().size(); ++i) {
-    Post(i, [&shared = *shared_, strangers](PublicSlot& slot) {
-      slot.server = std::make_unique<PublicServer>(*slot.parts, shared, strangers);
+    Post(i, [&shared = *shared_](PublicSlot& slot) {
+      slot.server = std::make_unique<PublicServer>(*slot.parts, shared);
     });
   }
 }
@@ -117,12 +145,14 @@ Task<void> PublicNode::AcceptAll() {
   }
 }
 
-// The connections get at most half of the node's memory.
+// The connections get at most half of the node's memory. They stay a little below their bound for
+// file descriptors, because a new connection needs its descriptor before an evicted one is closed.
 size_t PublicNode::ConnectionsMax() const {
   const PublicPortOptions& options = shared_->options;
   const uint64_t memory = node_.workers().memory().limit_bytes();
   const size_t each = kPublicConnectionBytes * (options.cert.empty() ? 1 : 2);
-  return std::min<uint64_t>({options.limits.connections, node_.workers().files().OfPublic(),
+  const uint64_t files = node_.workers().files().OfPublic() / 16 * 15;
+  return std::min<uint64_t>({options.limits.connections, files - std::min(files, other_files_),
                              memory == 0 ? UINT64_MAX : memory / 2 / each});
 }
 
@@ -131,20 +161,34 @@ void PublicNode::HandOver(Accepted accepted) {
   const auto& blocked = workers.blocked();
   if (!serves_ || drains_ || std::ranges::count(blocked, "") == 0)
     return TurnAway(kj::mv(accepted), NotReady());
+  // The system hands out the lowest free descriptor, so all below this one are in use.
+  const uint64_t descriptor = FileBudget::DescriptorOf(*accepted.stream);
+  const size_t open = shared_->limits.figures().connections;
+  other_files_ = std::max(other_files_, descriptor - std::min<uint64_t>(descriptor, open));
+  size_t room = ConnectionsMax();
+  // While memory is full the port does not grow, but a few users can still come to read and erase.
+  if (workers.memory().level() >= MemoryLevel::kFull) room = std::clamp(open, room / 16, room);
+
   const std::string peer = accepted.peer_address;
-  const bool fits = FileBudget::DescriptorOf(*accepted.stream) < workers.files().OfPublic();
-  // While memory is full, a few users can still come to read and erase.
-  const size_t room = ConnectionsMax() / (workers.memory().level() < MemoryLevel::kFull ? 1 : 16);
-  auto seated = shared_->limits.SeatAtPort(shared_->proxies.Has(peer) ? "" : CountedPart(peer),
-                                           fits ? room : 0);
+  using enum PublicLimits::Peer;
+  auto seated = shared_->limits.Accept(host_.clock().Now(), shared_->proxies.ClientOf(peer),
+                                       shared_->proxies.Has(peer) ? kProxy : kClient, room);
   if (seated.refusal) return TurnAway(kj::mv(accepted), *seated.refusal);
+  if (descriptor >= workers.files().OfPublic())
+    return TurnAway(kj::mv(accepted), PublicLimits::PortFull(room));
+  if (descriptor != 0) {
+    ::setsockopt(static_cast<int>(descriptor), IPPROTO_TCP, TCP_NOTSENT_LOWAT,
+                 &kUnsentBytesOfSystem, sizeof kUnsentBytesOfSystem);
+  }
   host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
   do {
     last_worker_ = (last_worker_ + 1) % blocked.size();
   } while (!blocked[last_worker_].empty());
-  // The worker's inbox may outlive the node.
+  // The worker's inbox may outlive the node, so the seat keeps its limits alive.
+  Seat& seat = *seated.seat;
+  auto owned = kj::attachRef(seat, std::move(seated.seat)).attach(kj::cp(shared_));
   auto take = [stream = host_.network().Detach(kj::mv(accepted.stream)), peer,
-               seat = seated.seat.attach(kj::cp(shared_))](PublicSlot& slot) mutable {
+               seat = kj::mv(owned)](PublicSlot& slot) mutable {
     slot.server->Accept(kj::mv(stream), peer, kj::mv(seat));
   };
   Host& host = node_.machine().worker(last_worker_);
@@ -156,30 +200,46 @@ void PublicNode::HandOver(Accepted accepted) {
 }
 
 void PublicNode::TurnAway(Accepted accepted, const Refusal& refusal) {
-  const HttpReply why = refusals_.Refuse(refusal, {.address = CountedPart(accepted.peer_address)});
-  auto told = shared_->Open(host_, kj::mv(accepted.stream))
-                  .then([this, why](kj::Own<kj::AsyncIoStream> stream) {
-                    return AnswerEarly(host_.timer(), kj::mv(stream), why);
-                  });
-  tasks_.add(turned_away_.Run(accepted.peer_address, kj::mv(told)).catch_([](kj::Exception&&) {}));
+  const Owner owner("", shared_->proxies.ClientOf(accepted.peer_address));
+  const HttpReply why = refusals_.Refuse(refusal, {.address = owner.address()});
+  // An answer costs this loop more than a worker's, so a flood of connections gets only a few.
+  if (refusal.reason == PublicReason::kAddressRate) {
+    const Rate rate = Rate::PerSecond(kToldOfAddressPerSecond);
+    if (told_.Wait(host_.clock().Now(), owner.text(), rate) > absl::ZeroDuration()) return;
+    told_.Charge(host_.clock().Now(), owner.text(), rate, 1);
+  }
+  // A full port is still ready. If all nodes were full, a load balancer would otherwise drop them
+  // all, with the users that they serve.
+  const bool is_ready = refusal.reason != PublicReason::kNotReady && shared_->ready;
+  auto told =
+      shared_->Open(host_, kj::mv(accepted.stream))
+          .then([this, why, is_ready](kj::Own<kj::AsyncIoStream> stream) {
+            return AnswerWithoutSeat(host_.timer(), kj::mv(stream), why,
+                                     is_ready ? HttpReply{.body = R"({"status":"ready"})"} : why);
+          });
+  auto evicted = kj::newPromiseAndFulfiller<void>();
+  auto share = kj::heap<Shares::Share>(
+      being_told_, owner, 1, [&end = *evicted.fulfiller](Shares::Cause) { end.fulfill(); });
+  if (being_told_.total() > FileBudget::kPublicTurnedAway) being_told_.EvictFromLargest();
+  tasks_.add(told.exclusiveJoin(kj::mv(evicted.promise))
+                 .attach(kj::mv(share), kj::mv(evicted.fulfiller))
+                 .catch_([](kj::Exception&&) {}));
 }
 
 // Keeps the workers informed, so that the public never makes them ask this loop.
 Task<void> PublicNode::Watch() {
-  for (uint64_t noted = 0;;) {
+  for (;;) {
     const std::string why = serves_ && !drains_ ? node_.WhyNotReady() : "";
     shared_->ready = serves_ && !drains_ && why.empty();
     // The public does not learn the reason from /ready.
     if (std::exchange(why_not_ready_, why) != why && !why.empty())
       host_.log().Info("the public port asks load balancers to avoid this node", {{"why", why}});
     shared_->in_cluster = serves_ && IsInCluster(node_);
-    shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
+    // The public gets as much again as the cluster's clients.
+    shared_->limits.SetBytesMax(node_.workers().memory().buffers().most_bytes);
+    other_files_ -= other_files_ / 16;  // They may have been closed. HandOver() corrects this.
     host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
-    if (const uint64_t ended = shared_->room.ended; ended > noted) {
-      refusals_.Note({PublicReason::kTooSlow, "slow transfers were ended to make room for others"},
-                     {}, ended - noted);
-      noted = ended;
-    }
+    CountTurnedAway();
     auto pause = host_.timer().afterDelay(500 * kj::MILLISECONDS);
     co_await pause;
   }
@@ -193,8 +253,31 @@ std::string PublicNode::WhyNotReady() const {
   return "this node has not got the keys of users yet (setting public-jwt-keys)";
 }
 
+void PublicNode::CountTurnedAway() {
+  const absl::Time now = host_.clock().Now();
+  for (const PublicReason reason : kTurningAway) {
+    Episode& episode = turned_away_[reason];
+    const uint64_t count = shared_->refused.by_reason[static_cast<size_t>(reason)];
+    if (now - episode.last > kTurningAwayShownFor) episode.before = episode.count;
+    if (std::exchange(episode.count, count) != count) episode.last = now;
+  }
+}
+
+std::string PublicNode::WhoIsTurnedAway() const {
+  std::vector<std::string> reasons;
+  for (const auto& [reason, episode] : turned_away_) {
+    if (episode.count == episode.before) continue;
+    reasons.push_back(absl::StrCat(NameOf(reason), " ", episode.count - episode.before,
+                                   " times (setting ", SettingOf(reason), ")"));
+  }
+  if (reasons.empty()) return "";
+  return absl::StrCat("the public port turns clients away: ", absl::StrJoin(reasons, ", "),
+                      "; the log names them");
+}
+
 void PublicNode::AddStatus(StatusOfNode& status) const {
   users_.AddStatus(status);
+  AppendNotice(status, WhoIsTurnedAway());
   const OnlineUsers::Figures online = shared_->online.figures();
   const auto port = shared_->limits.figures();
   std::vector<std::pair<std::string, uint64_t>> figures = {

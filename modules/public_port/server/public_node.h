@@ -8,11 +8,11 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <memory>
 
 #include "troupe/actors/node/readiness_source.h"
 #include "troupe/actors/node_extension.h"
-#include "troupe/actors/worker/new_connections.h"
 #include "troupe/metrics/metrics_text.h"
 #include "troupe/public_port/server/public_server.h"
 #include "troupe/public_port/users/node_users.h"
@@ -39,6 +39,8 @@ class PublicNode final : public NodeExtension, public MetricsSource, public Read
   void Post(size_t worker, kj::Function<void(PublicSlot&)> work);
   size_t ConnectionsMax() const;
   Task<void> Watch();
+  void CountTurnedAway();
+  std::string WhoIsTurnedAway() const;  // For `troupe status`. Empty if nobody is.
 
   NodeSelf& node_;
   Host& host_;
@@ -50,7 +52,14 @@ class PublicNode final : public NodeExtension, public MetricsSource, public Read
   bool drains_ = false;
   std::string why_not_ready_;  // What was logged last.
   size_t last_worker_ = 0;
-  NewConnections turned_away_{FileBudget::kPublicTurnedAway};
+  uint64_t other_files_ = 0;  // About how many file descriptors the rest of the process holds.
+  Shares being_told_;         // The connections that are being told why they get no seat.
+  RateTable told_;            // By address.
+  struct Episode {
+    uint64_t before = 0, count = 0;  // Of refusals for one reason: when it began, and now.
+    absl::Time last = absl::InfinitePast();
+  };
+  std::map<PublicReason, Episode> turned_away_;
   Tasks tasks_{host_.log(), "a task of the public port has failed"};
 };
 

@@ -16,6 +16,9 @@ namespace {
 constexpr size_t kPublicHeadBytes = 16 << 10;
 // Reading so much can cost as much as a request.
 constexpr size_t kBytesPerUncounted = 2 << 10;
+constexpr size_t kUncountedPerSecond = 1000;  // Takes a few percent of a core.
+// A page is only copied, which takes much less time than writing as many bytes of JSON.
+constexpr size_t kPageBytesPerByte = 8;
 constexpr absl::Duration kPaceMax = absl::Seconds(10);
 
 // Leaves out the query, which may hold a token.
@@ -30,51 +33,44 @@ Refusal UnknownPath(const HttpRequest& request) {
 }  // namespace
 
 struct PublicServer::Connection {
-  Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from)
+  Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from,
+             Seat& its_seat)
       : peer(from),
         via(worker.shared.proxies.Has(from) ? Via::kProxy : Via::kDirect),
-        http(worker.host.timer(), &worker.buffers, kj::mv(stream),
-             {kPublicHeadBytes, worker.options.limits.body_bytes}) {}
-  ~Connection() noexcept(false) {
-    if (known.get() != nullptr) known->fulfill();  // A broken promise costs much more.
+        seat(its_seat),
+        http(worker.host.timer(), nullptr, kj::mv(stream),
+             {kPublicHeadBytes, worker.options.limits.body_bytes}) {
+    http.on_held = [this](size_t bytes) { seat.HoldBytes(bytes); };
   }
 
   const std::string peer;
   const Via via;
+  Seat& seat;
   HttpConnection http;
-  kj::Own<kj::PromiseFulfiller<void>> known;  // Takes the connection out of `strangers_`.
-  std::string address;                        // Of the client that has sent the last request.
-  kj::Own<PublicLimits::Seat> seat;           // Of that address, if `peer` is a proxy.
-  kj::Own<PublicLimits::Seat> of_caller;      // Without it, a user's calls do not make it known.
+  std::string address;        // Of the client that has sent the last request.
   bool script_reads = false;  // The page that has sent the present request may read the answer.
   bool is_counted = false;    // The limits judge the present request.
   kj::Promise<void> socket = kj::READY_NOW;  // Serves the connection after an upgrade.
 };
 
-void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
-                          kj::Own<PublicLimits::Seat> seat) {
+void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer, kj::Own<Seat> seat) {
   Host& host = worker_.host;
   auto opened =
       kj::evalNow([&] {
         return worker_.shared.Open(host, host.network().Attach(kj::mv(stream)));
       }).catch_([this, peer](kj::Exception&& e) -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
-        worker_.refusals.Note({PublicReason::kTls, Words(e)}, {.address = CountedPart(peer)});
+        worker_.refusals.Note({PublicReason::kTls, Words(e)},
+                              {.address = worker_.shared.proxies.ClientOf(peer)});
         return kj::mv(e);
       });
-  auto known = kj::newPromiseAndFulfiller<void>();
-  auto pushed_out = strangers_.Run(peer, known.promise.catch_([](kj::Exception&&) {}))
-                        .then([] { return kj::Promise<void>(kj::NEVER_DONE); },
-                              [this, peer](kj::Exception&& e) {
-                                worker_.refusals.Note({PublicReason::kEvicted, Words(e)},
-                                                      {.address = CountedPart(peer)});
-                                return kj::Promise<void>(kj::mv(e));
-                              });
+  auto evicted = seat->WhenEvicted(host).then([this](Seat::Eviction&& eviction) {
+    worker_.refusals.Note(eviction.why, {eviction.owner.user(), eviction.owner.address()});
+  });
   auto served = opened
-                    .then([this, peer, known = kj::mv(known.fulfiller)](
-                              kj::Own<kj::AsyncIoStream> open) mutable {
-                      return Serve(kj::mv(open), peer, kj::mv(known));
+                    .then([this, peer, &seat = *seat](kj::Own<kj::AsyncIoStream> open) {
+                      return Serve(kj::mv(open), peer, seat);
                     })
-                    .exclusiveJoin(kj::mv(pushed_out));
+                    .exclusiveJoin(kj::mv(evicted));
   tasks_.add(served.attach(kj::mv(seat)).catch_([&host](kj::Exception&& e) {
     host.log().Debug("a public connection has ended", {{"reason", Words(e)}});
   }));
@@ -82,17 +78,17 @@ void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
 
 // Answers HTTP requests until the connection ends, or one of them turns it into a WebSocket.
 kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
-                                      kj::Own<kj::PromiseFulfiller<void>> known) {
-  auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer);
-  connection->known = kj::mv(known);
+                                      Seat& seat) {
+  auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer, seat);
   connection->http.on_bad_head = [this, &open = *connection](const HttpReply& reply) {
-    worker_.refusals.ForPublic(reply, "the head of a request", {.address = CountedPart(open.peer)});
+    worker_.refusals.ForPublic(reply, "the head of a request",
+                               {.address = worker_.shared.proxies.ClientOf(open.peer)});
   };
   auto served =
       connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
     // A socket may stay for hours, so it does not keep the buffers of the HTTP connection.
-    return connection->socket.attach(kj::mv(connection->seat), kj::mv(connection->of_caller));
+    return kj::mv(connection->socket);
   });
 }
 
@@ -125,8 +121,10 @@ kj::Promise<HttpReply> PublicServer::Pace(Connection& connection, HttpReply repl
   if (std::exchange(connection.is_counted, false) && reply.status != 429) return reply;
   reply.closes |= connection.http.request().chunked;  // Skipping tiny chunks is expensive.
   const absl::Time now = worker_.self.Now();
-  const absl::Duration wait = uncounted_.Wait(now, connection.address);
-  if (wait < kPaceMax) uncounted_.Charge(now, connection.address, 1 + bytes / kBytesPerUncounted);
+  const Rate rate = Rate::PerSecond(kUncountedPerSecond);
+  const absl::Duration wait = uncounted_.Wait(now, connection.address, rate);
+  if (wait < kPaceMax)
+    uncounted_.Charge(now, connection.address, rate, 1 + bytes / kBytesPerUncounted);
   if (wait == absl::ZeroDuration()) return reply;
   return worker_.host.timer().afterDelay(ToKj(wait)).then([reply] { return reply; });
 }
@@ -153,19 +151,28 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
   if (!drain_.fulfiller->isWaiting()) return Refuse(connection, NotReady());
 
-  const bool of_user = path == kCall || path == kEvents || path == kPublish;  // Counted later.
-  if (auto why = WhyOverLimit(connection, of_user ? 0 : path == kOpenApi ? kCostOfDescription : 1))
-    return *why;
+  const absl::Time now = worker_.self.Now();
+  if (connection.via == Via::kProxy) {
+    if (auto why = connection.seat.Forward(now, connection.address))
+      return Refuse(connection, *why);
+  }
+  if (auto why = WhyNotThisCluster(worker_, request)) return *why;
+  // The address has paid for the connection, which can be upgraded only once. So users can open
+  // sockets even while an anonymous client behind the same router uses up its rate of requests.
+  if (path == kSocket) return Upgrade(connection);
+  const bool of_user = path == kCall || path == kEvents || path == kPublish;
   if (of_user && !request.mistake.empty()) return Problem(400, request.mistake);
   connection.is_counted = true;
-  if (auto why = WhyNotThisCluster(worker_, request)) return *why;
   if (of_user) return AnswerUser(connection, path);
+
+  const Owner owner("", connection.address);
+  const size_t cost = path == kOpenApi ? kCostOfDescription : CostOfHead(request);
+  if (auto why = worker_.limits.Take(now, owner, cost)) return Refuse(connection, *why);
   if (path == kIdentity) return ShowPublicIdentity(worker_);
-  if (path == kSocket) return Upgrade(connection);
   if (path == kOpenApi) return sockets_.Describe();
   auto page = worker_.shared.pages.Show(request);
   if (!page) return Refuse(connection, UnknownPath(request));
-  worker_.limits.ChargeBytes(worker_.self.Now(), "", connection.address, page->body.size());
+  worker_.limits.ChargeBytes(now, owner, page->body.size() / kPageBytesPerByte);
   return *std::move(page);
 }
 
@@ -173,31 +180,14 @@ HttpReply PublicServer::Refuse(const Connection& connection, const Refusal& refu
   return worker_.refusals.Refuse(refusal, {.address = connection.address});
 }
 
-std::optional<HttpReply> PublicServer::WhyOverLimit(Connection& connection, size_t cost) {
-  if (worker_.shared.proxies.Has(connection.peer)) {
-    connection.seat = nullptr;
-    auto seated = worker_.limits.SeatOfAddress(connection.address);
-    if (seated.refusal) return Refuse(connection, *seated.refusal);
-    connection.seat = kj::mv(seated.seat);
-  }
-  const auto refusal = worker_.limits.Take(worker_.self.Now(), "", connection.address, cost);
-  if (refusal) return Refuse(connection, *refusal);
-  return std::nullopt;
-}
-
 kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPath path) {
-  auto request = kj::heap<UserRequest>(worker_, connection.http, connection.address, draining_);
+  auto request = kj::heap<UserRequest>(worker_, connection.http, connection.seat,
+                                       connection.address, draining_);
   const Verb verb = path == PublicPath::kCall     ? Verb::kCall
                     : path == PublicPath::kEvents ? Verb::kRead
                                                   : Verb::kPublish;
   auto answer = request->Answer(verb).AsPromise();
-  return answer.then([this, &connection, request = kj::mv(request)](HttpReply&& reply) {
-    if (connection.of_caller.get() == nullptr && !request->user_name().empty())
-      connection.of_caller = worker_.limits.SeatOfCaller(request->user_name());
-    if (connection.of_caller.get() != nullptr || reply.events != nullptr)
-      connection.known->fulfill();
-    return std::move(reply);
-  });
+  return answer.attach(kj::mv(request));
 }
 
 HttpReply PublicServer::Upgrade(Connection& connection) {
@@ -207,7 +197,8 @@ HttpReply PublicServer::Upgrade(Connection& connection) {
   auto [stream, early_bytes] = connection.http.Release();
   connection.socket =
       sockets_.Serve({kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)},
-                     connection.address, kj::mv(connection.known));
+                     connection.address, connection.seat);
+  connection.is_counted = true;
   return {};
 }
 
@@ -222,8 +213,9 @@ HttpReply PublicServer::RefusePage(Connection& connection, PublicPath path,
   HttpReply problem = Refuse(connection, refusal);
   if (path != PublicPath::kSocket || websocket::WhyNoUpgrade(request)) return problem;
   auto [stream, early_bytes] = connection.http.Release();
-  connection.socket = sockets_.TurnAway(
-      {kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)}, problem);
+  connection.socket =
+      sockets_.TurnAway({kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)},
+                        connection.seat, problem);
   return {};
 }
 

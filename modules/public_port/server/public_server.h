@@ -11,7 +11,6 @@
 #include <memory>
 #include <string>
 
-#include "troupe/actors/worker/new_connections.h"
 #include "troupe/http/server/http_connection.h"
 #include "troupe/public_port/server/public_routes.h"
 #include "troupe/public_port/socket/socket_server.h"
@@ -22,26 +21,20 @@ namespace troupe {
 
 class PublicServer {
  public:
-  // `strangers_max` limits the connections that have no user, stream or socket yet.
-  PublicServer(const WorkerParts& parts, PublicShared& shared, size_t strangers_max)
-      : worker_(parts, shared), strangers_(strangers_max) {}
+  PublicServer(const WorkerParts& parts, PublicShared& shared) : worker_(parts, shared) {}
   KJ_DISALLOW_COPY(PublicServer);
 
   // `peer` is "host:port". `seat` is kept as long as the connection.
-  void Accept(kj::Own<DetachedStream> stream, std::string peer, kj::Own<PublicLimits::Seat> seat);
+  void Accept(kj::Own<DetachedStream> stream, std::string peer, kj::Own<Seat> seat);
   // Sends the clients to other nodes, and calls `done` when the open requests are answered.
   void Drain(kj::Function<void()> done);
 
  private:
-  static constexpr size_t kUncountedRate = 1000;  // Takes a few percent of a core.
-
   struct Connection;
-  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
-                          kj::Own<kj::PromiseFulfiller<void>> known);
+  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer, Seat& seat);
   kj::Promise<HttpReply> Answer(Connection& connection);
   kj::Promise<HttpReply> Pace(Connection& connection, HttpReply reply);
   kj::Promise<HttpReply> Route(Connection& connection);
-  std::optional<HttpReply> WhyOverLimit(Connection& connection, size_t cost);
   kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
   HttpReply Refuse(const Connection& connection, const Refusal& refusal);
   HttpReply Upgrade(Connection& connection);
@@ -51,8 +44,7 @@ class PublicServer {
   PublicWorker worker_;
   SocketServer sockets_{worker_};
 
-  NewConnections strangers_;
-  RateTable uncounted_{kUncountedRate};  // By address. See Pace().
+  RateTable uncounted_;  // By address. See Pace().
   size_t unanswered_ = 0;
   kj::PromiseFulfillerPair<void> drain_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> draining_ = drain_.promise.fork();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "troupe/runtime/kj_time.h"
+
 namespace troupe {
 namespace {
 
@@ -18,15 +20,39 @@ class EndingEvents {
     return events_().exclusiveJoin(ended_.addBranch().then([this] { return Next(); }));
   }
 
-  size_t bytes = 0;  // Of the events so far.
-
  private:
   const decltype(HttpReply::events) events_;
   std::optional<std::string> last_;
   kj::ForkedPromise<void> ended_;
 };
 
+std::string LastEvent(const HttpReply& why) {
+  return absl::StrCat("event: troupe-end\ndata: ", why.body, "\n\n");
+}
+
+// Resolves to the next events when their reader's rate allows it.
+kj::Promise<std::string> NextInTurn(PublicWorker& worker, EndingEvents& events,
+                                    const Owner& owner) {
+  auto next = [&worker, &events, &owner] {
+    return events.Next().then([&worker, &owner](std::string&& text) {
+      worker.subscriptions.ChargeRead(worker.self.Now(), owner, text.size());
+      return std::move(text);
+    });
+  };
+  const absl::Duration wait = worker.subscriptions.WaitToRead(worker.self.Now(), owner);
+  if (wait == absl::ZeroDuration()) return next();
+  return worker.host.timer().afterDelay(ToKj(wait)).then(kj::mv(next));
+}
+
 }  // namespace
+
+size_t CostOfHead(const HttpRequest& request) {
+  constexpr size_t kBytesPerPart = 32;  // Many tiny parts take longer to read than a large one.
+  size_t bytes = kBytesPerPart * (request.path.size() + request.query.size());
+  for (const auto& [name, value] : request.headers)
+    bytes += kBytesPerPart + name.size() + value.size();
+  return PublicLimits::CostOf(bytes);
+}
 
 // An EventSource cannot set headers. When it reconnects, its own header names a later event.
 void UserRequest::ReadQueryOfEvents() {
@@ -44,8 +70,12 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   request_.traceparent.clear();  // A stranger must not decide what the cluster traces.
   auto identified = worker_.users.Identify(std::exchange(request_.token, ""), address_);
   auto user = co_await Settled(identified);
-  if (user.ok()) user_ = user.value();
-  if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_name(), address_))
+  if (user.ok()) {
+    user_ = user.value();
+    owner_ = Owner(user_->name, address_);
+    seat_.Identify(worker_.self.Now(), owner_);
+  }
+  if (auto refusal = worker_.limits.Take(worker_.self.Now(), owner_, CostOfHead(request_)))
     co_return Refuse(*refusal);
   if (!user.ok()) co_return worker_.refusals.OfToken(user.error(), client());
 
@@ -64,32 +94,34 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (const auto* method = schema->Find(request_.path[3])) wish_.method = method->schema;
   if (!wish_.method || !worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1], schema.get(), request_.path[3]));
+  if (auto refusal = worker_.limits.WhyNoFanOut(worker_.self.Now(), owner_))
+    co_return Refuse(*refusal);
   auto answered = http_.WithBody(
       [this, schema](std::string body) { return Send(schema, std::move(body)).AsPromise(); });
   HttpReply reply = co_await answered;
-  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, reply.body.size());
+  worker_.limits.ChargeBytes(worker_.self.Now(), owner_, reply.body.size());
   co_return reply;
 }
 
 // Calls or publishes.
 Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string body) {
-  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, body.size());
+  worker_.limits.ChargeBytes(worker_.self.Now(), owner_, body.size());
   HttpCall call{schema};
   if (auto why = call.Read(worker_.calls, request_, body, identify_)) co_return *std::move(why);
-  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, call.BytesBeyond(body));
+  worker_.limits.ChargeBytes(worker_.self.Now(), owner_, call.BytesBeyond(body));
   if (wish_.verb == Verb::kCall) wish_.key = call.actor.key;
   std::string().swap(body);  // Only the parameters count as memory of the call.
-  const std::string payer = PayerOf(user_->name, address_);
-  if (!worker_.loads.HasRoom(payer))
+  if (!worker_.call_shares.HasRoom(owner_))
     co_return Refuse(
         {PublicReason::kOpenCalls, "this user or address has too many open calls; call later"});
-  auto counted = worker_.loads.Count(payer, call.params.size_bytes());
+  if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
+  auto counted = worker_.call_shares.Count(owner_, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
                                         : worker_.topics.Publish(request_, std::move(call));
-  // The call stays in its mailbox if the connection is pushed out, so it goes on counting.
+  // The call stays in its mailbox if the connection is evicted, so it goes on counting.
   auto shared = sent.fork();
   worker_.open_calls.add(shared.addBranch()
                              .then([](HttpReply&&) {}, [](kj::Exception&&) {})
@@ -102,30 +134,37 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
 Task<HttpReply> UserRequest::Stream() {
   if (!worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(wish_.verb, request_.path[1]));
+  if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
-  auto seated = worker_.limits.SeatOfUser(user_->name);
-  if (seated.refusal) co_return Refuse(*seated.refusal);
+  if (auto refusal = seat_.BeginStream()) co_return Refuse(*refusal);
+  auto end_stream = kj::defer([&seat = seat_] { seat.EndStream(); });
+  const auto topic = Subscriptions::IdOf(wish_.type, wish_.key);
+  if (auto refusal = worker_.MakeRoomToSubscribe(owner_, topic)) co_return Refuse(*refusal);
+  auto evicted = kj::newPromiseAndFulfiller<Refusal>();
+  auto counted = kj::heap<Subscriptions::Entry>(
+      worker_.subscriptions, owner_, topic,
+      [&evict = *evicted.fulfiller](const Refusal& why) { evict.fulfill(Refusal(why)); });
+  auto end_by_eviction =
+      evicted.promise.then([&refusals = worker_.refusals, user = user_](Refusal&& why) {
+        return LastEvent(refusals.Refuse(why, {user->name, user->address}));
+      });
   auto end = worker_.users.WhileAllowed(user_, wish_)
                  .exclusiveJoin(draining_.addBranch())
                  .then([] { return std::string(); },
                        [&refusals = worker_.refusals, user = user_,
                         address = address_](kj::Exception&& e) {
-                         const HttpReply why = refusals.OfRules(e, {user->name, address});
-                         return absl::StrCat("event: troupe-end\ndata: ", why.body, "\n\n");
-                       });
+                         return LastEvent(refusals.OfRules(e, {user->name, address}));
+                       })
+                 .exclusiveJoin(kj::mv(end_by_eviction))
+                 .attach(kj::mv(counted), kj::mv(evicted.fulfiller), kj::mv(end_stream));
   auto opened = StreamTopic(worker_.topics, request_, identify_);
   HttpReply reply = co_await opened;
   if (reply.events == nullptr) co_return reply;
-  auto events = std::make_shared<EndingEvents>(reply.events, end.attach(kj::mv(seated.seat)));
-  reply.events = [events, &worker = worker_, user = user_, address = address_] {
-    return events->Next().then(
-        [&bytes = events->bytes, &worker, user, address](std::string&& text) {
-          if (std::exchange(bytes, bytes + text.size()) < PublicLimits::kChargedPushBytes)
-            worker.limits.ChargeBytes(worker.self.Now(), user->name, address, text.size());
-          return std::move(text);
-        });
+  auto events = std::make_shared<EndingEvents>(reply.events, kj::mv(end));
+  reply.events = [events, &worker = worker_, owner = owner_] {
+    return NextInTurn(worker, *events, owner);
   };
   co_return reply;
 }

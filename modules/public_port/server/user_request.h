@@ -10,12 +10,15 @@
 
 namespace troupe {
 
+// Returns what a request costs before its body is read (PublicLimits::Take()).
+size_t CostOfHead(const HttpRequest& request);
+
 class UserRequest {
  public:
   // Streams of events end when `draining` resolves.
-  UserRequest(PublicWorker& worker, HttpConnection& http, const std::string& address,
+  UserRequest(PublicWorker& worker, HttpConnection& http, Seat& seat, const std::string& address,
               kj::ForkedPromise<void>& draining)
-      : worker_(worker), http_(http), address_(address), draining_(draining) {}
+      : worker_(worker), http_(http), seat_(seat), address_(address), draining_(draining) {}
   KJ_DISALLOW_COPY(UserRequest);
 
   Task<HttpReply> Answer(Verb verb);
@@ -31,7 +34,9 @@ class UserRequest {
   PublicWorker& worker_;
   HttpConnection& http_;
   HttpRequest& request_ = http_.request();
+  Seat& seat_;
   const std::string& address_;
+  Owner owner_{"", address_};  // The user, once that is known.
   kj::ForkedPromise<void>& draining_;
   SharedUser user_;
   Wish wish_;

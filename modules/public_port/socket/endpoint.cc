@@ -43,20 +43,17 @@ kj::Promise<void> NextRound(Host& host) { return host.timer().afterDelay(0 * kj:
 
 }  // namespace
 
-Endpoint::Endpoint(Host& host, PeerBuffers& buffers, Opening opening)
+Endpoint::Endpoint(Host& host, Seat& seat, Opening opening)
     : host_(host),
+      seat_(seat),
       stream_(kj::mv(opening.stream)),
       input_(std::move(opening.early_bytes)),
-      unsent_(std::move(opening.response)),
-      inbound_(buffers),
-      outbound_(buffers) {
-  auto no_room = inbound_.Ended().exclusiveJoin(outbound_.Ended());
+      unsent_(std::move(opening.response)) {
   auto fail = [this](kj::Exception&& e) -> kj::Promise<void> {
     Close(CloseCode::kTryAgain, "");
     return kj::mv(e);
   };
-  writing_ =
-      WriteAll().exclusiveJoin(kj::mv(no_room)).catch_(kj::mv(fail)).eagerlyEvaluate(nullptr);
+  writing_ = WriteAll().catch_(kj::mv(fail)).eagerlyEvaluate(nullptr);
   pinging_ = Ping().eagerlyEvaluate(nullptr);
 }
 
@@ -67,7 +64,8 @@ kj::Promise<Received> Endpoint::Receive(size_t message_bytes_max) {
   if (++frames_in_a_row_ % kFramesInARowMax == 0) return NextRound(host_).then(kj::mv(again));
   if (is_backed_up()) return SleepOn(wake_reader_).then(kj::mv(again));
   std::optional<Received> frame = reader_.Read(unread_, message_bytes_max);
-  inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : next_read_bytes()));
+  inbound_bytes_ = reader_.held_bytes() + (frame ? frame->data.size() : next_read_bytes());
+  CountBuffers();
   if (!frame) return ReadSome().then(kj::mv(again));
   Answer(*frame);
   return *std::move(frame);
@@ -151,7 +149,7 @@ void Endpoint::Send(Opcode opcode, std::initializer_list<std::string_view> parts
   if (closed_) return;
   AppendFrame(opcode, parts, unsent_);
   unanswered_bytes_ = 0;
-  outbound_.Hold(leaving_.size() + unsent_.size());
+  CountBuffers();
   WriteSoon();
 }
 
@@ -170,8 +168,7 @@ kj::Promise<void> Endpoint::WriteAll() {
   return stream_->write(leaving_.data(), leaving_.size()).then([this] {
     const bool was_long = leaving_.size() >= kBytesAtOnce;
     std::string().swap(leaving_);
-    outbound_.Hold(0);  // What is left counts as a younger transfer.
-    outbound_.Hold(unsent_.size());
+    CountBuffers();
     return was_long ? NextRound(host_).then([this] { return WriteAll(); }) : WriteAll();
   });
 }

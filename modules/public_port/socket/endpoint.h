@@ -10,8 +10,8 @@
 #include <string>
 
 #include "kj/async-io.h"
+#include "troupe/public_port/limits/public_limits.h"
 #include "troupe/public_port/socket/frames.h"
-#include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe::websocket {
@@ -23,7 +23,8 @@ class Endpoint {
     std::string early_bytes;  // They have come after the request.
     std::string response;
   };
-  Endpoint(Host& host, PeerBuffers& buffers, Opening opening);
+  // `seat` learns how much the buffers hold, and outlives this object.
+  Endpoint(Host& host, Seat& seat, Opening opening);
   KJ_DISALLOW_COPY(Endpoint);
 
   // Resolves to the next frame, which needs an answer only if it is kText. Waits while the peer
@@ -61,6 +62,7 @@ class Endpoint {
 
   size_t next_read_bytes() const { return flowing_ ? kBytesAtOnce : kIdleReadBytes; }
   bool is_backed_up() const { return unsent_.size() > 2 * kBytesAtOnce; }  // Then it is not read.
+  void CountBuffers() { seat_.HoldBytes(inbound_bytes_ + leaving_.size() + unsent_.size()); }
   kj::Promise<void> ReadSome();
   void ReassureSlowSender(size_t bytes);
   void Answer(const Received& frame);
@@ -71,6 +73,7 @@ class Endpoint {
   kj::Promise<void> Ping();
 
   Host& host_;
+  Seat& seat_;
   kj::Own<kj::AsyncIoStream> stream_;
   bool closed_ = false, peer_has_left_ = false;
   kj::PromiseFulfillerPair<void> closing_ = kj::newPromiseAndFulfiller<void>();
@@ -89,7 +92,7 @@ class Endpoint {
   bool splits_ = false;
   std::string unsent_, leaving_;
   kj::TimePoint leaving_due_ = kj::origin<kj::TimePoint>();  // On the slowest line.
-  PeerBuffers::Transfer inbound_, outbound_;
+  size_t inbound_bytes_ = 0;  // Of the message that is being read or worked on.
   kj::Own<kj::PromiseFulfiller<void>> wake_writer_, wake_reader_;
   kj::Promise<void> writing_ = nullptr, pinging_ = nullptr;
 };

@@ -15,6 +15,8 @@ namespace {
 
 // With the lag of a connection, this must stay below a minute (S4).
 constexpr absl::Duration kHeldCallWaits = absl::Seconds(20);
+// The socket is not read meanwhile, so this must stay below the 15 s that a pong may be late.
+constexpr absl::Duration kRetryWaitsForRule = absl::Seconds(12);
 
 // Nobody can choose a session that gives the sender of another user or actor.
 Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
@@ -40,7 +42,7 @@ kj::Exception HeldTooLong() { return Overloaded("the service cannot answer now: 
 }  // namespace
 
 bool SocketCalls::has_room() const {
-  return line_->open < kOpenMax && worker_.loads.HasRoom(self_.Payer());
+  return line_->open < kOpenMax && worker_.call_shares.HasRoom(self_.owner);
 }
 
 Task<void> SocketCalls::Begin(SocketMessage& message) {
@@ -63,6 +65,15 @@ Task<void> SocketCalls::Begin(SocketMessage& message) {
   if (auto why = Read(message, call)) co_return self_.Refuse(message, *std::move(why));
   self_.ChargeBytes(call.BytesBeyond(message.params));
   wish.key = call.actor.key;
+  // A retried call may have run, and a refusal would lose its answer (S5). So it waits for the
+  // limit of its rule, if that is soon enough.
+  for (const absl::Time late = worker_.self.Now() + kRetryWaitsForRule;;) {
+    const std::optional<Refusal> why = worker_.TakeOfRules(*self_.user, wish);
+    if (!why) break;
+    if (!message.retried || worker_.self.Now() + why->wait > late)
+      co_return self_.Refuse(message, self_.Logged(*why));
+    co_await worker_.host.timer().afterDelay(ToKj(why->wait + absl::Milliseconds(1)));
+  }
   SendIfAllowed(message, call, wish);
 }
 
@@ -201,7 +212,7 @@ std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method&
 
 std::shared_ptr<void> SocketCalls::Count(size_t bytes) {
   ++line_->open;
-  auto of_user = worker_.loads.Count(self_.Payer(), bytes);
+  auto of_user = worker_.call_shares.Count(self_.owner, bytes);
   return std::shared_ptr<void>(nullptr, [line = line_, of_user](void*) { --line->open; });
 }
 

@@ -33,10 +33,8 @@ bool SocketSelf::CloseIfExpired() {
 }
 
 void SocketSelf::ChargeBytes(size_t bytes) {
-  worker.limits.ChargeBytes(worker.self.Now(), name(), address, bytes);
+  worker.limits.ChargeBytes(worker.self.Now(), owner, bytes);
 }
-
-std::string SocketSelf::Payer() const { return PayerOf(user->name, address); }
 
 HttpReply MayHaveRun(const HttpReply& problem) {
   return Problem(

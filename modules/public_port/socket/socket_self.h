@@ -22,15 +22,16 @@ struct SocketSelf {
   HttpReply Logged(const Refusal& refusal) { return worker.refusals.Refuse(refusal, client()); }
   HttpReply ByRules(const kj::Exception& e) { return worker.refusals.OfRules(e, client()); }
   RefusedClient client() const { return {name(), address}; }
+  // Closes the connection if the token counts no longer. Returns true if it is closed.
   bool CloseIfExpired();
-  void ChargeBytes(size_t bytes);
-  std::string Payer() const;  // Whose limits count: the user, or the address of an anonymous user.
+  void ChargeBytes(size_t bytes);  // To the rate of `owner`.
   std::string_view name() const { return user ? std::string_view(user->name) : ""; }
 
   PublicWorker& worker;
   websocket::Endpoint& endpoint;
   const std::string address;
   // The hello sets the rest.
+  Owner owner = {"", address};  // Whose limits count.
   SharedUser user = nullptr;
   std::string session = {};
   uint64_t connection = 1;

@@ -17,19 +17,19 @@ constexpr absl::Duration kDescriptionKept = absl::Seconds(1);  // Each new clien
 }  // namespace
 
 kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std::string address,
-                                      kj::Own<kj::PromiseFulfiller<void>> known) {
-  auto owned = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
+                                      Seat& seat) {
+  auto owned = kj::heap<websocket::Endpoint>(worker_.host, seat, std::move(opening));
   websocket::Endpoint& endpoint = *owned;
-  auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address), kj::mv(known));
+  auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address), seat);
   auto talked = talk->Run().exclusiveJoin(endpoint.WhenClosed());
   return talked.attach(kj::mv(talk))
       .then([&endpoint] { return endpoint.Finish(); })
       .attach(kj::mv(owned));
 }
 
-kj::Promise<void> SocketServer::TurnAway(websocket::Endpoint::Opening opening,
+kj::Promise<void> SocketServer::TurnAway(websocket::Endpoint::Opening opening, Seat& seat,
                                          const HttpReply& problem) {
-  auto endpoint = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
+  auto endpoint = kj::heap<websocket::Endpoint>(worker_.host, seat, std::move(opening));
   endpoint->Send({R"({"type":"error","problem":)", problem.body, "}"});
   endpoint->Close(websocket::CloseCode::kPolicyViolation, StatusText(problem.status).cStr());
   auto finished = endpoint->Finish();

@@ -16,13 +16,14 @@ class SocketServer {
   explicit SocketServer(PublicWorker& worker) : worker_(worker) {}
   KJ_DISALLOW_COPY(SocketServer);
 
-  // Settles when the connection has ended. `address` is that for which limits count. `known` is
-  // fulfilled when the socket has a user or a subscription.
-  kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address,
-                          kj::Own<kj::PromiseFulfiller<void>> known);
+  // Settles when the connection has ended. `address` is that of the client, also behind a proxy.
+  // `seat` outlives the promise.
+  kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address, Seat& seat);
   // Opens a socket only to say why it is refused. A browser does not tell its page why an upgrade
   // has failed, but it delivers a message.
-  kj::Promise<void> TurnAway(websocket::Endpoint::Opening opening, const HttpReply& problem);
+  kj::Promise<void> TurnAway(websocket::Endpoint::Opening opening, Seat& seat,
+                             const HttpReply& problem);
+  // Tells all clients to connect to another node, a few in each round of the event loop.
   Task<void> SendAllAway();
   kj::Promise<HttpReply> Describe();  // DescribePublic(), made at most once a second.
 
@@ -33,7 +34,6 @@ class SocketServer {
 
   PublicWorker& worker_;
   Visits visits_{worker_.parts};
-  AddressCounts standing_;  // By SocketSelf::Payer().
   std::list<SocketSelf*> sockets_;
   absl::Time described_ = absl::InfinitePast();
   kj::ForkedPromise<HttpReply> description_ = nullptr;

@@ -19,11 +19,11 @@ constexpr absl::Duration kSocketPauseMax = absl::Milliseconds(150);
 }  // namespace
 
 SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address,
-                       kj::Own<kj::PromiseFulfiller<void>> known)
+                       Seat& seat)
     : server_(server),
       self_{worker_, endpoint, std::move(address)},
       listed_(server.sockets_.insert(server.sockets_.end(), &self_)),
-      known_(kj::mv(known)),
+      seat_(seat),
       deadline_(timer_.afterDelay(kSocketHelloLimit)
                     .then([this] { self_.Refuse(0, Problem(408, "expected a hello within 10 s")); })
                     .eagerlyEvaluate(nullptr)) {
@@ -39,6 +39,7 @@ SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std:
 SocketTalk::~SocketTalk() noexcept(false) {
   self_.endpoint.on_fault = nullptr;
   server_.sockets_.erase(listed_);
+  seat_.EndStream();
   if (self_.endpoint.peer_has_left()) standing_.LeaveAll();
 }
 
@@ -51,10 +52,11 @@ kj::Promise<void> SocketTalk::Run() {
 }
 
 Task<void> SocketTalk::OnFrame(websocket::Received frame) {
-  co_await Pay(PublicLimits::CostOf(frame.data.size()));
+  // The first frame is the hello, for which the connection has paid. If it had to wait for the rate
+  // of its address, an anonymous client could keep out the users behind its router.
+  if (std::exchange(has_read_, true)) co_await Pay(PublicLimits::CostOf(frame.data.size()));
   if (frame.kind != websocket::Received::Kind::kText || self_.CloseIfExpired()) co_return;
   co_await Take(frame.data);
-  if (!self_.name().empty() || standing_.size() > 0) known_->fulfill();
 }
 
 Task<void> SocketTalk::Take(const std::string& json) {
@@ -90,7 +92,7 @@ Task<void> SocketTalk::Do(SocketMessage& message) {
       return Call(message);
     case SocketRequest::kSubscribe:
     case SocketRequest::kJoin:
-      return standing_.Add(message);
+      return AddStanding(message);
     case SocketRequest::kUnsubscribe:
     case SocketRequest::kLeave:
       standing_.End(message.id);
@@ -100,11 +102,19 @@ Task<void> SocketTalk::Do(SocketMessage& message) {
 }
 
 Task<void> SocketTalk::Call(SocketMessage& message) {
+  auto fan_out_is_paid = WaitWhileRefused(
+      [this] { return worker_.limits.WhyNoFanOut(worker_.self.Now(), self_.owner); });
+  co_await fan_out_is_paid;
   for (absl::Duration pause = absl::Milliseconds(1); !calls_.has_room(); pause *= 2) {
     SayWait();
     co_await timer_.afterDelay(ToKj(std::min(pause, kSocketPauseMax)));
   }
   co_await calls_.Begin(message);
+}
+
+Task<void> SocketTalk::AddStanding(const SocketMessage& message) {
+  co_await Pay(Subscriptions::kCostOfOne);
+  co_await standing_.Add(message);
 }
 
 // ---- Tokens
@@ -120,11 +130,10 @@ kj::Promise<SharedUser> SocketTalk::FindUser(const std::string& token) {
 Task<void> SocketTalk::Hello(const SocketMessage& message) {
   const SharedUser user = co_await FindUser(message.token);
   if (user == nullptr) co_return;
-  auto seated = worker_.limits.SeatOfUser(user->name);
-  if (seated.refusal)
-    co_return self_.Refuse(0,
-                           worker_.refusals.Refuse(*seated.refusal, {user->name, self_.address}));
-  seat_ = kj::mv(seated.seat);
+  self_.owner = Owner(user->name, self_.address);
+  seat_.Identify(worker_.self.Now(), self_.owner);
+  if (const auto why = seat_.BeginStream())
+    co_return self_.Refuse(0, worker_.refusals.Refuse(*why, {user->name, self_.address}));
   online_.emplace(worker_.shared.online, user->name);
   self_.resumable = !message.session.empty();
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
@@ -163,12 +172,16 @@ kj::Promise<void> SocketTalk::WatchExpiry() {
 
 // ---- Slowing down
 
-// The pauses grow, because thousands of sockets may wait for the rate of one address.
 Task<void> SocketTalk::Pay(size_t requests) {
+  return WaitWhileRefused(
+      [this, requests] { return worker_.limits.Take(worker_.self.Now(), self_.owner, requests); });
+}
+
+// The pauses grow, because thousands of sockets may wait for the rate of one address.
+Task<void> SocketTalk::WaitWhileRefused(std::function<std::optional<Refusal>()> attempt) {
   constexpr absl::Duration kFirstPause = absl::Milliseconds(20);
   for (absl::Duration least = kFirstPause;; least *= 2) {
-    const auto refusal =
-        worker_.limits.Take(worker_.self.Now(), self_.name(), self_.address, requests);
+    const auto refusal = attempt();
     if (!refusal) co_return;
     if (least == kFirstPause) worker_.refusals.Note(*refusal, self_.client());
     SayWait();

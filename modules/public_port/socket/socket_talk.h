@@ -3,6 +3,7 @@
 // For one event loop only. Its arguments outlive it, and it outlives its promise.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <optional>
 #include <string>
@@ -14,8 +15,7 @@ namespace troupe {
 
 class SocketTalk {
  public:
-  SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address,
-             kj::Own<kj::PromiseFulfiller<void>> known);
+  SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address, Seat& seat);
   ~SocketTalk() noexcept(false);
   KJ_DISALLOW_COPY(SocketTalk);
 
@@ -31,8 +31,12 @@ class SocketTalk {
   void Welcome(SharedUser user);
   kj::Promise<void> WatchExpiry();
   Task<void> Call(SocketMessage& message);
+  Task<void> AddStanding(const SocketMessage& message);
 
+  // A socket that is over a limit is not refused, but slowed down: its next message is not read, so
+  // TCP holds the client back (README.md S6).
   Task<void> Pay(size_t requests);
+  Task<void> WaitWhileRefused(std::function<std::optional<Refusal>()> attempt);
   void SayWait();
   kj::Promise<void> KeepSayingWait();
 
@@ -41,11 +45,11 @@ class SocketTalk {
   kj::Timer& timer_ = worker_.host.timer();
   SocketSelf self_;
   const std::list<SocketSelf*>::iterator listed_;
-  kj::Own<kj::PromiseFulfiller<void>> known_;
-  kj::Own<PublicLimits::Seat> seat_;
+  Seat& seat_;
+  bool has_read_ = false;
   std::optional<OnlineUsers::Socket> online_;  // From the hello on.
   SocketCalls calls_{self_};
-  StandingRequests standing_{self_, server_.visits_, server_.standing_};
+  StandingRequests standing_{self_, server_.visits_};
   absl::Time said_wait_ = absl::InfinitePast();
   kj::Promise<void> deadline_;  // Of the hello, and then of the token.
 };

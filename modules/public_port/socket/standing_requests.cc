@@ -6,27 +6,21 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/presence/protocol/seat_error.h"
 #include "troupe/runtime/error.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 constexpr size_t kStandingRequestsMax = 256;
-constexpr size_t kStandingRequestBytes = 4 << 10;  // With the longest key. Most take half as much.
-// The second half of a worker's room, and of its feeds, is for the payers that have fewer requests.
-constexpr size_t kFewStandingRequests = 16;
-constexpr size_t kTopicsOfPayerMax = 1024;
 
 }  // namespace
 
-StandingRequests::StandingRequests(SocketSelf& self, Visits& visits, AddressCounts& of_payers)
-    : self_(self), visits_(visits), of_payers_(of_payers) {
+StandingRequests::StandingRequests(SocketSelf& self, Visits& visits)
+    : self_(self), visits_(visits) {
   self_.endpoint.refill = [this] { Refill(); };
 }
 
-StandingRequests::~StandingRequests() noexcept(false) {
-  self_.endpoint.refill = nullptr;
-  for (size_t i = 0; i < entries_.size(); ++i) of_payers_.Remove(self_.Payer());
-}
+StandingRequests::~StandingRequests() noexcept(false) { self_.endpoint.refill = nullptr; }
 
 Task<void> StandingRequests::Add(const SocketMessage& message) {
   const uint64_t id = message.id;
@@ -37,18 +31,21 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   const Wish wish{verb, type.value_or(0), message.path[2]};
   if (!type || !worker_.users.Offers(wish))
     co_return self_.Refuse(id, self_.Logged(worker_.WhyNotOffered(verb, message.path[1])));
-  auto judged = worker_.users.Judge(self_.user, wish, Payload());
-  if (judged && self_.user->is_anonymous()) {  // An entry would give its socket the right to stay.
-    auto verdict = co_await Settled(*judged);
-    if (!verdict.ok()) co_return self_.Refuse(id, self_.ByRules(verdict.error()));
-    judged.reset();
-  }
+  if (auto why = worker_.TakeOfRules(*self_.user, wish))
+    co_return self_.Refuse(id, self_.Logged(*why));
   if (auto why = WhyNotAdded(wish)) co_return self_.Refuse(id, *std::move(why));
   auto found = worker_.calls.SchemaOf(*type);
   const JsonCalls::SharedSchema schema = co_await found;
 
+  std::optional<Subscriptions::TopicId> topic;
+  if (verb == Verb::kRead) topic = Subscriptions::IdOf(wish.type, wish.key);
+  if (auto why = worker_.MakeRoomToSubscribe(self_.owner, topic))
+    co_return self_.Refuse(id, self_.Logged(*why));
+  auto judged = worker_.users.Judge(self_.user, wish, Payload());
   Entry& entry = *(entries_[id] = kj::heap(Entry{id, wish}));
-  of_payers_.Add(self_.Payer());
+  entry.counted = std::make_unique<Subscriptions::Entry>(
+      worker_.subscriptions, self_.owner, topic,
+      [this, &entry](const Refusal& why) { Refuse(entry, self_.Logged(why)); });
   if (!judged) co_return Begin(entry, schema, message.after);
   // A rule may ask a busy actor, for which the other requests do not wait.
   entry.judged =
@@ -75,11 +72,6 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   if (wish.key.size() > kKeyBytesMax)
     return Problem(400,
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
-  // Many anonymous users may share an address, so each socket gets one.
-  if (!entries_.empty() && !HasShareOfWorker(wish.verb))
-    return self_.Logged(
-        {PublicReason::kSubscriptions,
-         "this user or address has too many subscriptions and presences; try again later"});
   if (wish.verb == Verb::kRead) return std::nullopt;
   if (self_.user->is_anonymous())
     return self_.Logged({PublicReason::kNoToken, "expected a token, because only users can join"});
@@ -89,15 +81,6 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
       return Problem(400, "member path: expected an actor that this socket has not joined");
   }
   return std::nullopt;
-}
-
-bool StandingRequests::HasShareOfWorker(Verb verb) const {
-  const size_t own = of_payers_.Of(self_.Payer());
-  const size_t room = worker_.self.memory.budget().AnswerQuotaBytes() / kStandingRequestBytes;
-  if (own < kFewStandingRequests) return of_payers_.total() < room;
-  const size_t feeds = verb == Verb::kRead ? worker_.topics.feeds().counts().feeds : 0;
-  return of_payers_.total() < room / 2 && feeds < TopicFeeds::kFeedsMax / 2 &&
-         std::min(own, feeds) < kTopicsOfPayerMax;
 }
 
 void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from) {
@@ -161,7 +144,7 @@ void StandingRequests::End(uint64_t id) {
   if (found.empty()) return;
   Entry& entry = *found.mapped();
   entry.ended = true;
-  of_payers_.Remove(self_.Payer());
+  entry.counted = nullptr;
   entry.cursor = nullptr;
   std::erase(due_, id);
   if (entry.wish.verb == Verb::kJoin && visitor_)
@@ -181,19 +164,34 @@ void StandingRequests::MarkDue(uint64_t id) {
 }
 
 void StandingRequests::Refill() {
+  if (due_.empty() || !self_.endpoint.has_room() || !MayRead()) return;
+  size_t bytes = 0;
   while (!due_.empty() && self_.endpoint.has_room()) {
     Entry& entry = *entries_.at(due_.front());
     due_.erase(due_.begin());
-    const size_t before = entry.pushed_bytes;
     bool more = true;
-    while (more && self_.endpoint.has_room()) more = PushNext(entry);
-    if (!more) continue;
-    due_.push_back(entry.id);
-    if (before < PublicLimits::kChargedPushBytes) self_.ChargeBytes(entry.pushed_bytes - before);
+    while (more && self_.endpoint.has_room()) more = PushNext(entry, bytes);
+    if (more) due_.push_back(entry.id);
   }
+  if (bytes > 0) worker_.subscriptions.ChargeRead(worker_.self.Now(), self_.owner, bytes);
 }
 
-bool StandingRequests::PushNext(Entry& entry) {
+// A socket that has waited reads without asking again. So the sockets of one owner take turns, and
+// do not all wake up to compete for each bit of its rate.
+bool StandingRequests::MayRead() {
+  if (reading_ == Reading::kWaiting) return false;
+  if (std::exchange(reading_, Reading::kFree) == Reading::kHasWaited) return true;
+  const absl::Duration wait = worker_.subscriptions.WaitToRead(worker_.self.Now(), self_.owner);
+  if (wait == absl::ZeroDuration()) return true;
+  reading_ = Reading::kWaiting;
+  tasks_.add(worker_.host.timer().afterDelay(ToKj(wait)).then([this] {
+    reading_ = Reading::kHasWaited;
+    self_.endpoint.WriteSoon();
+  }));
+  return false;
+}
+
+bool StandingRequests::PushNext(Entry& entry, size_t& bytes) {
   using enum TopicEvent::Kind;
   const std::optional<TopicEvent> event = entry.cursor->Next();
   if (!event) return false;
@@ -206,8 +204,7 @@ bool StandingRequests::PushNext(Entry& entry) {
                    entry.id, R"(,"place":")", event->place.log, "-", event->place.next - 1, "\"");
   const auto send = [&](std::initializer_list<std::string_view> parts) {
     self_.endpoint.Send(parts);
-    for (const std::string_view part : parts) entry.pushed_bytes += part.size();
-    entry.pushed_bytes += 4;  // The frame's own.
+    for (const std::string_view part : parts) bytes += part.size();
   };
   if (event->kind == kStart) send({head, "}"});
   if (event->kind == kMissed)

@@ -9,7 +9,6 @@
 #include <optional>
 #include <vector>
 
-#include "troupe/actors/worker/address_counts.h"
 #include "troupe/http/feeds/topic_feeds.h"
 #include "troupe/presence/protocol/visitor.h"
 #include "troupe/public_port/socket/socket_self.h"
@@ -19,7 +18,7 @@ namespace troupe {
 
 class StandingRequests {
  public:
-  StandingRequests(SocketSelf& self, Visits& visits, AddressCounts& of_payers);
+  StandingRequests(SocketSelf& self, Visits& visits);
   ~StandingRequests() noexcept(false);
   KJ_DISALLOW_COPY(StandingRequests);
 
@@ -33,33 +32,37 @@ class StandingRequests {
   struct Entry {
     uint64_t id;
     Wish wish;
-    kj::Promise<void> judged = nullptr;
+    kj::Promise<void> judged = nullptr;  // Waits for the actor that a rule asks.
     bool ended = false;
     int failed_checks = 0;  // In a row, for new tokens.
     std::unique_ptr<TopicCursor> cursor = nullptr;
-    size_t pushed_bytes = 0;
+    std::unique_ptr<Subscriptions::Entry> counted = nullptr;
     kj::Promise<void> joining = nullptr, allowed = nullptr;
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
-  bool HasShareOfWorker(Verb verb) const;
   void Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from);
   void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
   void Join(Entry& entry);
   void Guard(Entry& entry);
   Task<void> CheckOnce(uint64_t id);
   void Refuse(const Entry& entry, HttpReply problem);
+
+  // Messages are never queued for a socket. Its writer calls Refill() when it has room, which takes
+  // the next messages from the feeds. So a slow reader costs no memory, and only falls behind.
   void MarkDue(uint64_t id);
   void Refill();
-  bool PushNext(Entry& entry);
+  bool MayRead();
+  bool PushNext(Entry& entry, size_t& bytes);  // Returns false if the entry has nothing more now.
 
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
   Visits& visits_;
-  AddressCounts& of_payers_;  // The entries of all sockets of this worker.
   std::optional<Visitor> visitor_;
   std::map<uint64_t, kj::Own<Entry>> entries_;
   std::vector<uint64_t> due_;  // The subscriptions that may have events. They take turns.
+  enum class Reading : uint8_t { kFree, kWaiting, kHasWaited };  // For the rate of the owner.
+  Reading reading_ = Reading::kFree;
   Tasks tasks_{worker_.host.log(), "a subscription could not be ended"};
 };
 

@@ -162,20 +162,23 @@ TEST_P(PublicPortTest, EventsEndWithTheTokenAndGoOnWithANewOne) {
 }
 
 TEST_P(PublicPortTest, RatesHoldAcrossWorkersAndAGreedyUserSparesItsNeighbours) {
-  options_.limits = {.user_rate = 1, .address_rate = 2};
+  options_.limits = {.user_rate = 1, .address_rate = 10};
   Start();
-  for (int i = 0; i < 2; ++i) EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));  // The connection counts, too.
   for (int i = 0; i < 4; ++i) {
     EXPECT_THAT(Ask(Call("ann", "add")),
                 AllOf(Is(429, "user is over its limit of 1 requests per second"),
                       HasSubstr("Retry-After: 1")));
   }
-  EXPECT_THAT(Ask(Call("bob", "add")), Is(200));
-  EXPECT_THAT(Ask(Get("/actors/Stall/bob/value", As("forged"))), Is(401));
-  EXPECT_THAT(Ask(Call("cid", "add", "", "X-Forwarded-For: 1.1.1.1\r\n")),
+  PublicPeer stranger = Connect();
+  for (int i = 0; i < 20; ++i)
+    EXPECT_THAT(stranger.Ask(Get("/actors/Stall/bob/value", As("forged"))), Is(401));
+  for (int i = 0; i < 5; ++i) stranger.Ask(Get("/"));
+  EXPECT_THAT(stranger.Ask(Get("/", "X-Forwarded-For: 1.1.1.1\r\n")),
               Is(429, "public-address-rate"));
+  EXPECT_THAT(Ask(Call("bob", "add")), Is(200));
   EXPECT_THAT(Ask(Get("/health")), Is(200));
-  EXPECT_THAT(Connect("a", "other").Ask(Call("cid", "add")), Is(200));
+  EXPECT_THAT(Connect("a", "other").Ask(Get("/")), Is(404));
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
   EXPECT_THAT(Connect("a", "other", "7100").Ask(Get("/metrics")),
@@ -189,41 +192,99 @@ TEST_P(PublicPortTest, BehindAProxyEachClientCountsForItself) {
   PublicPeer first = Connect(), second = Connect();
   const std::string one = Get("/", "X-Forwarded-For: 1.1.1.1\r\n");
   EXPECT_THAT(first.Ask(one), Is(404));
-  EXPECT_THAT(second.Ask(one), Is(429, "public-address-connections"));
-  EXPECT_THAT(first.Ask(one), Is(404));
-  EXPECT_THAT(first.Ask(one), Is(429, "public-address-rate"));
-  EXPECT_THAT(first.Ask(Get("/", "X-Forwarded-For: 2.2.2.2\r\n")), Is(404));
+  EXPECT_THAT(second.Ask(one), Is(404));
+  EXPECT_THAT(second.Ask(one), Is(429, "public-address-rate"));
+  EXPECT_THAT(second.Ask(Get("/", "X-Forwarded-For: 2.2.2.2\r\n")), Is(404));
+  first.ReadSome(absl::Seconds(1));
+  EXPECT_TRUE(first.ended);
 }
 
 TEST_P(PublicPortTest, ConnectionsAreLimitedAndCountNoMoreWhenClosed) {
-  options_.limits = {
-      .user_connections = 1, .address_connections = 2, .connections = 3, .body_bytes = 9};
+  options_.limits = {.user_connections = 1, .connections = 3, .body_bytes = 9};
   Start();
   {
-    PublicPeer reader = Connect(), second = Connect();
+    PublicPeer reader = Connect();
     EXPECT_THAT(reader.Ask(Events("ann")), Is(200));
+    PublicPeer second = Connect();
     EXPECT_THAT(second.Ask(Events("ann")), Is(429, "public-user-connections"));
-    EXPECT_THAT(Ask(Get("/")), Is(429, "public-address-connections"));
-    PublicPeer third = Connect("a", "other");
-    EXPECT_THAT(Connect("a", "other").Ask(Get("/")),
-                Is(503, "this server has no room for more connections"));
-    EXPECT_THAT(Ask(Get("/health")), Is(200));
-    EXPECT_THAT(third.Ask(Call("ann", "add", R"({"by":100})")), Is(413));
+    PublicPeer third = Connect();
+    EXPECT_THAT(third.Ask(Events("bob")), Is(200));
+    EXPECT_THAT(Ask(Get("/")), Is(503, "this server has no room for more connections"));
+    for (const char* check : {"/health", "/ready"}) EXPECT_THAT(Ask(Get(check)), Is(200));
+    EXPECT_THAT(second.Ask(Call("ann", "add", R"({"by":100})")), Is(413));
   }
   cluster_->Run(absl::Milliseconds(100));
   EXPECT_THAT(Ask(Events("ann")), Is(200));
 }
 
-TEST_P(PublicPortTest, IdleStrangersCannotFillThePortOrPushUsersOut) {
-  options_.limits.connections = 64;
+TEST_P(PublicPortTest, StrangersBehindTheSameRouterCannotFillThePortOrPushUsersOut) {
+  options_.limits.connections = 32;
+  options_.users.anonymous = {"read Crier/all"};
   Start();
   PublicPeer user = Connect();
   EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
   std::list<PublicPeer> peers;
-  for (int i = 0; i < 100; ++i) peers.push_back(Connect());
-  for (int i = 0; i < 25; ++i)
-    EXPECT_THAT(peers.emplace_back(Connect()).Ask(Events("bob")), Is(200));
+  for (const std::string& request :
+       {std::string(), std::string("GET /"), Get("/topics/Crier/all")}) {
+    for (int i = 0; i < 40; ++i) peers.emplace_back(Connect()).Send(request);
+    for (int i = 0; i < 8; ++i)
+      EXPECT_THAT(peers.emplace_back(Connect()).Ask(Events("bob")), Is(200));
+  }
   EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
+  EXPECT_THAT(Connect("a", "balancer").Ask(Get("/ready")), Is(200));
+}
+
+TEST_P(PublicPortTest, AUserWhoReadsNoAnswersLosesItsOwnConnections) {
+  Start({"a"});
+  cluster_->world().SetMemory("a", 64 << 20, [] { return 0; });  // The buffers get 20 MiB.
+  cluster_->Run(absl::Seconds(2));
+  const std::string body = R"({"text":")" + std::string(100'000, 'x') + R"(","topic":"t"})";
+  const std::string request = Call("ann", "say", body);
+  PublicPeer phone = Connect();
+  phone.Send(request.substr(0, 90'000));  // The oldest transfer is an honest one.
+  std::list<PublicPeer> eve;
+  for (int i = 0; i < 6; ++i) {
+    eve.emplace_back(Connect()).Send(Call("eve", "big", R"({"bytes":6000000})"));
+    cluster_->Run(absl::Seconds(3));
+  }
+  EXPECT_THAT(phone.Ask(request.substr(90'000)), Is(200));
+  EXPECT_THAT(Connect("a", "monitor", "7100").Ask(Get("/metrics")),
+              HasSubstr("{reason=\"buffers-full\"} 3\n"));
+}
+
+TEST_P(PublicPortTest, ARuleLimitsItsRequestsByUserOrByAddress) {
+  options_.users.allow.push_back("Stall.add/all limit 2/minute");
+  options_.users.anonymous = {"Stall.value/all limit 2/minute per address"};
+  Start();
+  const auto add = [this](const char* user) {
+    return Ask(Post("/actors/Stall/all/add", "", As(Token(user))));
+  };
+  for (const char* user : {"ann", "ann", "bob"}) EXPECT_THAT(add(user), Is(200));
+  EXPECT_THAT(add("ann"), AllOf(Is(429, "try again in 30 s"), HasSubstr("Retry-After: 30")));
+  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_THAT(add("ann"), Is(200));
+  EXPECT_THAT(add("ann"), Is(429));
+
+  const std::string value = "/actors/Stall/all/value";
+  EXPECT_THAT(Ask(Get(value)), Is(200));
+  EXPECT_THAT(Ask(Get(value, As(Token("ann")))), Is(200));
+  EXPECT_THAT(Ask(Get(value, As(Token("bob")))), Is(429));
+  EXPECT_THAT(Connect("a", "other").Ask(Get(value)), Is(200));
+}
+
+TEST_P(PublicPortTest, AFloodedActorServesItsUsersInTurnAndKeepsRoomForThem) {
+  options_.users.allow.push_back("Stall.slow/all");
+  Start({"a", "b", "c"}, 1);
+  const auto slow = [this](const char* user) {
+    return Post("/actors/Stall/all/slow", R"({"ms":500})", As(Token(user)));
+  };
+  std::list<PublicPeer> eve;
+  for (int i = 0; i < 300; ++i) eve.emplace_back(Connect(i % 2 ? "a" : "b")).Send(slow("eve"));
+  EXPECT_THAT(eve.back().ReadAnswer(), Is(503));
+  const absl::Time began = cluster_->world().Now();
+  EXPECT_THAT(Ask(slow("ann")), Is(200));
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2));
 }
 
 TEST_P(PublicPortTest, AnAnonymousUserNeedsAnIdempotencyKeyThatOthersCannotGuess) {
@@ -259,15 +320,41 @@ TEST_P(PublicPortTest, OneUserCannotFillThePortWithIdleConnections) {
   EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
 }
 
-TEST_P(PublicPortTest, LargeEventsCountForTheRateOfTheirReader) {
-  options_.limits.user_rate = 1;
+TEST_P(PublicPortTest, LargeEventsSlowTheirReaderDownButNotItsCalls) {
+  options_.limits.user_rate = 2;  // A reader gets 80 KiB a second.
   Start();
   PublicPeer reader = Connect();
   ASSERT_THAT(reader.Ask(Events("ann")), Is(200));
-  const std::string body = R"({"topic":"ann","text":")" + std::string(50'000, 'x') + "!\"}";
-  ASSERT_THAT(Ask(Call("bob", "say", body)), Is(200));
+  const absl::Time began = cluster_->world().Now();
+  const std::string body = R"({"topic":"ann","text":")" + std::string(240'000, 'x') + "!\"}";
+  for (const char* user : {"bob", "cid", "dan"}) ASSERT_THAT(Ask(Call(user, "say", body)), Is(200));
   ASSERT_THAT(reader.ReadUntil("x!"), EndsWith("x!"));
-  EXPECT_THAT(Ask(Events("ann")), Is(429));
+  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+  for (int i = 0; i < 2; ++i) ASSERT_THAT(reader.ReadUntil("x!"), EndsWith("x!"));
+  EXPECT_GT(cluster_->world().Now() - began, absl::Seconds(3));
+}
+
+TEST_P(PublicPortTest, WhoeverCausesAMessagePaysForEachOwnerThatReadsIt) {
+  options_.limits.fan_out_rate = 2;
+  options_.users.allow.push_back("read Crier/all");
+  options_.users.anonymous = {"Stall.say/all"};
+  Start({"a", "b", "c"}, 1);
+  std::list<PublicPeer> readers;
+  const auto read = [&](const std::string& user) {
+    return readers.emplace_back(Connect()).Ask(Get("/topics/Crier/all", As(Token(user))));
+  };
+  const auto say = [this](const std::string& headers) {
+    const std::string answer = Ask(Post("/actors/Stall/all/say", R"({"topic":"all"})", headers));
+    cluster_->Run(absl::Milliseconds(100));
+    return answer;
+  };
+  for (int i = 0; i < 9; ++i) ASSERT_THAT(read("eve"), Is(200));
+  for (int i = 0; i < 3; ++i) EXPECT_THAT(say(As(Token("ann"))), Is(200));
+  for (int i = 0; i < 9; ++i) ASSERT_THAT(read(std::to_string(i)), Is(200));
+  for (const std::string& headers : {As(Token("bob")), std::string()}) {
+    EXPECT_THAT(say(headers), Is(200));
+    EXPECT_THAT(say(headers), Is(429, "public-fan-out-rate"));
+  }
 }
 
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {

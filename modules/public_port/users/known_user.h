@@ -12,6 +12,7 @@ namespace troupe {
 struct KnownUser : User {
   CallMetadata metadata = {};                   // For each call of this user. Never empty.
   std::optional<size_t> signer = std::nullopt;  // The JwtKey::hash for a JWT.
+  std::string address = {};                     // From which the user has shown the token.
 
   bool is_anonymous() const { return name.empty(); }
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users/jwt.h"
@@ -16,11 +17,12 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kYoungLoginsBytesMax = 4 << 20;  // Some thousand users.
-constexpr size_t kWaitingLoginsMax = 4096;        // Each holds its token.
-// A connection waits for its refusal, so this pace leaves the worker to others in a flood.
-constexpr absl::Duration kTimePerRefusal = absl::Milliseconds(1);
-constexpr absl::Duration kRefusalDelayMax = absl::Seconds(2);
+constexpr size_t kLoginCacheKibMax = 8 << 10;  // Some thousand users.
+// The program's function may ask a database, which one address must not keep busy by itself.
+constexpr size_t kAskedOfAddressMax = 64;
+// A connection waits for its refusal, so this pace slows down an address that guesses tokens.
+constexpr size_t kRefusedTokensPerSecond = 100;
+constexpr absl::Duration kRefusalDelayMax = absl::Seconds(5);
 constexpr char kNoLoginNow[] = "cannot check the token now: try again";
 
 size_t BytesOfLogin(const KnownUser& user) {
@@ -48,10 +50,15 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
   return std::make_shared<KnownUser>(std::move(user));
 }
 
+SharedUser UserAt(KnownUser user, const std::string& address) {
+  user.address = address;
+  user.metadata = user.metadata.With(kCallerAddress, address);
+  return std::make_shared<KnownUser>(std::move(user));
+}
+
 SharedUser AnonymousUserAt(const std::string& address) {
   const std::string group = std::to_string(std::hash<std::string>()(address) % kAnonymousGroups);
-  return std::make_shared<KnownUser>(
-      KnownUser{User(), MetadataOfUser("").With(kAnonymousGroup, group)});
+  return UserAt({User(), MetadataOfUser("").With(kAnonymousGroup, group)}, address);
 }
 
 }  // namespace
@@ -66,23 +73,26 @@ Logins::Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
 kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::string& address) {
   if (token.empty()) return AnonymousUserAt(address);
   if (token.size() > kUserTokenBytesMax)
-    return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
+    return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"), address);
   Digest digest;
   SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest.data());
   const absl::Time now = ClusterClock::Of(host_).Now();
   Remembered entry{nullptr, absl::InfiniteFuture(), node_.keys()};
-  for (const auto* table : {&young_, &old_}) {
-    const auto known = table->find(digest);
-    if (known != table->end() && now < known->second.until && known->second.keys == entry.keys)
-      return SharedUser(known->second.user);
+  const auto known = cache_.find(digest);
+  if (known != cache_.end() && now < known->second.until && known->second.keys == entry.keys) {
+    SharedUser& user = known->second.user;
+    if (user->address != address) user = UserAt(*user, address);
+    return SharedUser(user);
   }
   const bool is_jwt = entry.keys != nullptr && LooksLikeJwt(token);
   if (!is_jwt && node_.options().authenticate == nullptr)
-    return Refuse(entry.keys ? "it is no signed JWT" : "this port has no keys to check it");
+    return Refuse(entry.keys ? "it is no signed JWT" : "this port has no keys to check it",
+                  address);
   if (!is_jwt) entry.until = now + node_.options().recheck;
-  auto finding = is_jwt ? ByKeys(token, address).AsPromise() : ByFunction(token);
-  return finding.then(
-      [this, digest, entry](Found&& found) { return Admit(std::move(found), digest, entry); });
+  auto finding = is_jwt ? ByKeys(token, address) : ByFunctionInTurn(token, Owner("", address));
+  return kj::mv(finding).AsPromise().then([this, digest, entry, address](Found&& found) {
+    return Admit(std::move(found), digest, entry, address);
+  });
 }
 
 // A token that no key has signed may have a key that the provider has just published, also under an
@@ -92,9 +102,6 @@ Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
   Found found = co_await Verify(token, address);
   if (!absl::IsNotFound(found.status()) || node_.published() == nullptr) co_return found;
   const uint64_t fetch = node_.published()->Want();
-  if (waiting_ >= kWaitingLoginsMax) co_return absl::UnavailableError("");
-  ++waiting_;
-  KJ_DEFER(--waiting_);
   const absl::Time late = host_.clock().Now() + kUserCheckLimit;
   while (!node_.published()->HasSucceeded(fetch)) {
     if (host_.clock().Now() >= late) co_return absl::UnavailableError("");
@@ -116,14 +123,22 @@ kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::s
             [](kj::Exception&&) { return Found(absl::UnavailableError("")); });
 }
 
+Task<Logins::Found> Logins::ByFunctionInTurn(std::string token, Owner address) {
+  const absl::Time late = host_.clock().Now() + kUserCheckLimit / 2;
+  while (asking_.HeldBy(address) >= kAskedOfAddressMax) {
+    if (host_.clock().Now() >= late) co_return absl::UnavailableError("");
+    co_await host_.timer().afterDelay(ToKj(absl::Milliseconds(200) * host_.random().Unit()));
+  }
+  const Shares::Share counted(asking_, address, 1);
+  co_return co_await ByFunction(token);
+}
+
 kj::Promise<Logins::Found> Logins::ByFunction(const std::string& token) {
-  if (asking_ >= kWaitingLoginsMax) return Found(absl::UnavailableError(""));
-  ++asking_;
   auto attempt = kj::heap(LoginAttempt{token, host_, Share(origin_)});
   auto answer = kj::evalNow([&] { return node_.options().authenticate(*attempt).AsPromise(); });
   return host_.timer()
       .timeoutAfter(ToKj(kUserCheckLimit), kj::mv(answer))
-      .attach(kj::mv(attempt), kj::defer([this] { --asking_; }))
+      .attach(kj::mv(attempt))
       .then(
           [](std::optional<User>&& user) -> kj::Promise<Found> {
             return user ? Found(KnownUser{*std::move(user)})
@@ -132,29 +147,44 @@ kj::Promise<Logins::Found> Logins::ByFunction(const std::string& token) {
           [this](kj::Exception&& error) -> kj::Promise<Found> { return Conceal("token", error); });
 }
 
-kj::Promise<SharedUser> Logins::Admit(Found found, const Digest& digest, Remembered entry) {
+kj::Promise<SharedUser> Logins::Admit(Found found, const Digest& digest, Remembered entry,
+                                      const std::string& address) {
   if (absl::IsUnavailable(found.status())) return Overloaded(kNoLoginNow, ErrorCode::kBusy);
-  if (!found.ok()) return Refuse(std::string(found.status().message()));
-  if (found->expires <= ClusterClock::Of(host_).Now()) return Refuse("it has expired");
+  if (!found.ok()) return Refuse(std::string(found.status().message()), address);
+  if (found->expires <= ClusterClock::Of(host_).Now()) return Refuse("it has expired", address);
   auto unfit = kj::runCatchingExceptions(
       [&] { entry.user = MakeKnown(*std::move(found), node_.options().passed_claims); });
-  KJ_IF_MAYBE (e, unfit) return Refuse(Words(*e));
-  if (young_bytes_ > kYoungLoginsBytesMax) {
-    old_ = std::exchange(young_, {});
-    young_bytes_ = 0;
-  }
-  young_bytes_ += BytesOfLogin(*entry.user);
+  KJ_IF_MAYBE (e, unfit) return Refuse(Words(*e), address);
+  entry.user = UserAt(*entry.user, address);
   entry.until = std::min(entry.until, entry.user->expires);
-  young_[digest] = entry;
+  Remember(digest, entry);
   return std::move(entry.user);
 }
 
-kj::Promise<SharedUser> Logins::Refuse(std::string why) {
+// A user who shows thousands of valid tokens pushes only its own out of the cache.
+void Logins::Remember(const Digest& digest, Remembered entry) {
+  entry.share = std::make_shared<Shares::Share>(
+      cache_shares_, Owner(entry.user->name, ""), 1 + BytesOfLogin(*entry.user) / 1024,
+      [this, digest](Shares::Cause) { cache_.erase(digest); });
+  cache_[digest] = std::move(entry);
+  if (cache_shares_.total() <= kLoginCacheKibMax) return;
+  if (const absl::Time now = host_.clock().Now(); now - swept_ > absl::Seconds(10)) {
+    swept_ = now;
+    absl::erase_if(cache_, [wall = ClusterClock::Of(host_).Now()](const auto& known) {
+      return known.second.until <= wall;
+    });
+  }
+  while (cache_shares_.total() > kLoginCacheKibMax) cache_shares_.EvictFromLargest();
+}
+
+kj::Promise<SharedUser> Logins::Refuse(std::string why, const std::string& address) {
   const absl::Time now = host_.clock().Now();
-  last_refusal_ = std::clamp(last_refusal_ + kTimePerRefusal, now, now + kRefusalDelayMax);
-  if (last_refusal_ == now) return BadToken(why);
+  const Rate rate = Rate::PerSecond(kRefusedTokensPerSecond);
+  const absl::Duration wait = refusals_.Wait(now, address, rate);
+  if (wait < kRefusalDelayMax) refusals_.Charge(now, address, rate, 1);
+  if (wait == absl::ZeroDuration()) return BadToken(why);
   return host_.timer()
-      .afterDelay(ToKj(last_refusal_ - now))
+      .afterDelay(ToKj(wait))
       .then([why = std::move(why)]() -> kj::Promise<SharedUser> { return BadToken(why); });
 }
 

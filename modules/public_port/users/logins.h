@@ -1,12 +1,18 @@
 // Logins: finds the users of tokens for one worker, and remembers them.
 //
+// Each check belongs to a connection and ends with it, so the limits on connections also bound the
+// checks that wait. Signatures are checked within the budget for strangers, in which addresses take
+// turns (runtime/tls/strangers.h).
+//
 // For one event loop only. Errors: as PublicUsers.
 #pragma once
 
 #include <array>
 #include <string>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/node_hash_map.h"
+#include "troupe/public_port/limits/rate_table.h"
+#include "troupe/public_port/limits/shares.h"
 #include "troupe/public_port/users/known_user.h"
 #include "troupe/public_port/users/node_users.h"
 #include "troupe/runtime/log_throttle.h"
@@ -31,24 +37,28 @@ class Logins {
   using Found = absl::StatusOr<KnownUser>;  // Unavailable if there is no answer now.
   struct Remembered {
     SharedUser user;
-    absl::Time until;                     // By the wall clock.
-    std::shared_ptr<const JwtKeys> keys;  // With other keys, the token is checked again.
+    absl::Time until;                                // By the wall clock.
+    std::shared_ptr<const JwtKeys> keys;             // With other keys, the token is checked again.
+    std::shared_ptr<Shares::Share> share = nullptr;  // Of `cache_shares_`.
   };
 
   Task<Found> ByKeys(std::string token, std::string address);
   kj::Promise<Found> Verify(const std::string& token, const std::string& address);
+  Task<Found> ByFunctionInTurn(std::string token, Owner address);
   kj::Promise<Found> ByFunction(const std::string& token);
-  kj::Promise<SharedUser> Refuse(std::string why);
-  kj::Promise<SharedUser> Admit(Found found, const Digest& digest, Remembered entry);
+  kj::Promise<SharedUser> Refuse(std::string why, const std::string& address);
+  kj::Promise<SharedUser> Admit(Found found, const Digest& digest, Remembered entry,
+                                const std::string& address);
+  void Remember(const Digest& digest, Remembered entry);
 
   Host& host_;
   NodeUsers& node_;
   kj::Own<CallOrigin> origin_;
-  absl::flat_hash_map<Digest, Remembered> young_, old_;  // A full `young_` replaces `old_`.
-  size_t young_bytes_ = 0;
-  size_t waiting_ = 0;                              // For keys.
-  size_t asking_ = 0;                               // The function.
-  absl::Time last_refusal_ = absl::InfinitePast();  // May lie ahead.
+  Shares cache_shares_;  // In KiB.
+  absl::node_hash_map<Digest, Remembered> cache_;
+  absl::Time swept_ = absl::InfinitePast();  // When the expired entries were last removed.
+  Shares asking_;                            // The open calls of the program's function.
+  RateTable refusals_;                       // By address.
   LogThrottle warnings_{3, absl::Seconds(10)};
 };
 

@@ -102,6 +102,13 @@ Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) c
   return rules.Judge(WishInRules(wish).request, {user.name, &user.claims});
 }
 
+std::vector<const Rule::Limit*> PublicUsers::LimitsOn(const KnownUser& user,
+                                                      const Wish& wish) const {
+  const Rules& rules = user.is_anonymous() ? rules_->of_anonymous : rules_->of_users;
+  if (!rules.has_limits()) return {};
+  return rules.LimitsOn(WishInRules(wish).request, {user.name, &user.claims});
+}
+
 kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
   constexpr const char* kDeeds[] = {"call", "read", "publish to", "join", "pass a ref to"};
   if (const char* why = WhyVoid(user)) return BadToken(absl::StrCat("it ", why));

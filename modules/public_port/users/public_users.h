@@ -45,6 +45,9 @@ class PublicUsers {
   bool NamesType(uint64_t type) const;
   bool Offers(const Wish& wish) const;  // To anybody, for any key.
 
+  // Returns the limits that the rules set for the wish. They are valid until the loop goes on.
+  std::vector<const Rule::Limit*> LimitsOn(const KnownUser& user, const Wish& wish) const;
+
   // Returns nothing if the wish is allowed at once. Otherwise the promise rejects, or resolves when
   // an actor has agreed. Judges the refs in `params`, too, and whether the token has expired.
   std::optional<kj::Promise<void>> Judge(const SharedUser& user, const Wish& wish,

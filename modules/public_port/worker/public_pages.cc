@@ -13,7 +13,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kPagesBytesMax = 16 << 20;  // Each answer must fit into the PeerBuffers.
+constexpr size_t kPagesBytesMax = 16 << 20;  // Each answer must fit into the buffers.
 
 const char* MediaTypeOf(const std::string& path) {
   static constexpr std::pair<const char*, const char*> kTypes[] = {

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/worker/inbound_links.h"
+#include "troupe/patterns/topics/named_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -17,7 +19,13 @@ class PublicOrigin final : public CallOrigin {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
     if (auto why = worker_.WhyNoMemoryFor(params.size_bytes())) return *std::move(why);
-    return caller_.Call({target, interface_id, method_id}, std::move(params), options);
+    if (PublicOwnerOf(options.metadata).empty())
+      return caller_.Call({target, interface_id, method_id}, std::move(params), options);
+    // The calls of one Caller to an actor keep their order. If users shared a Caller, they would
+    // wait behind each other's backlog.
+    auto own = kj::heap<Router::Caller>(worker_.parts.router);
+    auto called = own->Call({target, interface_id, method_id}, std::move(params), options);
+    return called.attach(kj::mv(own));
   }
 
  private:
@@ -39,6 +47,22 @@ PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
       calls(
           kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry) {
   calls.hides_type = [this](uint64_t type) { return !users.NamesType(type); };
+  topics.feeds().OnNewMessage([this](const ActorId& topic, uint64_t owner, size_t bytes) {
+    const auto id = Subscriptions::IdOf(LanguageInKey(topic.key), NameInKey(topic.key));
+    limits.ChargeFanOut(self.Now(), owner,
+                        subscriptions.CountReaders(id) * PublicLimits::CostOf(bytes));
+  });
+}
+
+std::optional<Refusal> PublicWorker::TakeOfRules(const KnownUser& user, const Wish& wish) {
+  const std::vector<const Rule::Limit*> of_rules = users.LimitsOn(user, wish);
+  if (of_rules.empty()) return std::nullopt;
+  return limits.TakeOfRules(self.Now(), Owner(user.name, user.address), user.address, of_rules);
+}
+
+std::optional<Refusal> PublicWorker::MakeRoomToSubscribe(
+    const Owner& owner, std::optional<Subscriptions::TopicId> topic) {
+  return subscriptions.MakeRoom(owner, topic, self.memory.budget().AnswerQuotaBytes());
 }
 
 std::optional<kj::Exception> PublicWorker::WhyNoMemoryFor(size_t call_bytes) {

@@ -12,15 +12,15 @@
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
-#include "troupe/public_port/limits/call_loads.h"
+#include "troupe/public_port/limits/open_call_shares.h"
 #include "troupe/public_port/limits/proxies.h"
 #include "troupe/public_port/limits/public_limits.h"
+#include "troupe/public_port/limits/subscriptions.h"
 #include "troupe/public_port/public_port.h"
 #include "troupe/public_port/users/public_users.h"
 #include "troupe/public_port/worker/online_users.h"
 #include "troupe/public_port/worker/public_pages.h"
 #include "troupe/public_port/worker/server_tls.h"
-#include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
@@ -41,13 +41,9 @@ struct PublicShared {
   PublicLimits limits{options.limits};
   RefusalCounts refused = {};
   OnlineUsers online = {};
-  PeerBuffers::Room room = {};  // Apart from that of the cluster's clients.
 };
 
 struct PublicWorker {
-  // What a connection may hold of a message by itself. The port allows for only 24 kB in all.
-  static constexpr size_t kUncountedBytes = 4 << 10;
-
   PublicWorker(const WorkerParts& parts, PublicShared& shared);
 
   // Returns an error if a call of this size has to be refused. The public gets only half of the
@@ -58,6 +54,12 @@ struct PublicWorker {
   Refusal WhyNotOffered(Verb verb, const std::string& type, const TypeSchema* schema = nullptr,
                         const std::string& method = "");
 
+  // Charges a request to the limits that its rules have, unless one of them is used up.
+  std::optional<Refusal> TakeOfRules(const KnownUser& user, const Wish& wish);
+  // Subscriptions::MakeRoom(), within this worker's part of a quarter of the node's memory.
+  std::optional<Refusal> MakeRoomToSubscribe(const Owner& owner,
+                                             std::optional<Subscriptions::TopicId> topic);
+
   const WorkerParts parts;
   PublicShared& shared;
   WorkerSelf& self = parts.self;
@@ -65,8 +67,8 @@ struct PublicWorker {
   const PublicPortOptions& options = shared.options;
   PublicLimits& limits = shared.limits;
   Refusals refusals{host, shared.refused};
-  PeerBuffers buffers{host.timer(), shared.room, kUncountedBytes};
-  CallLoads loads;
+  OpenCallShares call_shares;
+  Subscriptions subscriptions{limits, refusals};
   // These three are the code of the cluster's port, so both ports have the same JSON and errors.
   JsonCalls calls;
   HttpTopics topics{host, calls};

@@ -146,14 +146,36 @@ TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
   EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("not in use"));
 }
 
-TEST_P(SocketTalkTest, GreedyUsersGetHalfOfTheMemoryForSubscriptionsAndPresences) {
-  StartWithMemory(4 << 20);  // For 256.
+TEST_P(SocketTalkTest, AUserWithAllSubscriptionsYieldsHalfToAnother) {
+  StartWithMemory(2 << 20);  // For 128.
   auto ann = Login("ann"), bob = Login("bob");
   for (int id = 1; id <= 128; ++id) ASSERT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
   EXPECT_THAT(ann.Ask(Subscribe(129)), HasSubstr("too many subscriptions and presences"));
   EXPECT_THAT(ann.Ask("{'type':'join','id':130,'path':'/actors/Stall/x'}"), HasSubstr("429"));
-  for (int id = 1; id <= 16; ++id) ASSERT_THAT(bob.Ask(Subscribe(id)), HasSubstr("subscribed"));
-  EXPECT_THAT(bob.Ask(Subscribe(17)), HasSubstr("429"));
+  for (int id = 1; id <= 64; ++id) ASSERT_THAT(bob.Ask(Subscribe(id)), HasSubstr("subscribed"));
+  EXPECT_THAT(bob.Ask(Subscribe(65)), HasSubstr("429"));
+  EXPECT_THAT(ann.Hear(), StartsWith("{'type':'error','id':1,"));
+}
+
+TEST_P(SocketTalkTest, OnlyARetriedCallWaitsForTheLimitOfItsRule) {
+  options_.users.allow.push_back("Stall.add/{user} limit 1/second");
+  Start();
+  auto ann = Login("ann", "a", 1);
+  EXPECT_EQ(ann.Ask(Add(1, "ann", ",'oldest':1")), Value(1, 1));
+  EXPECT_THAT(ann.Ask(Add(2, "ann", ",'oldest':1")), HasSubstr("too many requests of this kind"));
+  EXPECT_EQ(Login("ann", "a", 2).Ask(Add(1, "ann", ",'oldest':1,'retried':true")), Value(1, 1));
+}
+
+TEST_P(SocketTalkTest, AUserGetsInWhileAnAnonymousNeighbourUsesUpTheRateOfTheirAddress) {
+  options_.limits.address_rate = 2;
+  Start();
+  auto stranger = Open();
+  stranger.Ask("{'type':'hello'}");
+  for (int i = 0; i < 100; ++i) stranger.Say("{'type':'ping'}");
+  const absl::Time begun = Now();
+  for (const char* user : {"ann", "bob", "cid", "dan", "eli"})
+    EXPECT_EQ(Login(user).Ask(Add(1, user)), Value(1, 1));
+  EXPECT_LT(Now() - begun, absl::Milliseconds(400));
 }
 
 TEST_P(SocketTalkTest, SmallUnfinishedMessagesCountToo) {

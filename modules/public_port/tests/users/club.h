@@ -20,6 +20,7 @@ inline std::string DescribeCaller(const ActorContext& context) {
                     : caller.user.empty() ? "an anonymous user"
                                           : caller.user;
   for (const auto& [name, value] : caller.claims) out += " " + name + "=" + value;
+  if (!caller.address.empty()) out += " at " + caller.address;
   return caller.is_direct ? out + " directly" : out;
 }
 

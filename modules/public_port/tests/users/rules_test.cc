@@ -127,6 +127,11 @@ TEST(Rules, AMistakeIsAnError) {
       {"Club if Club.admit", "expected a $readOnly method"},
       {"Club if Club.isMember/{rooms}", "has no claims but {user}"},
       {"Club if {roles}", "expected a condition"},
+      {"Club limit 5/min", "expected a rule to end like"},
+      {"Club limit 0/minute", "expected a rule to end like"},
+      {"Club limit 5/minute per user", "expected a rule to end like"},
+      {"Club limit", "expected a rule to end like"},
+      {"pass Club limit 5/minute", "only public rules to call, read, publish or join have a limit"},
       {"Club.*", "expected [read"},
       {"Club if", "expected [read"},
       {"", "expected [read"}};

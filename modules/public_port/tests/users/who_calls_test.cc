@@ -1,5 +1,6 @@
 // WhoCalls(): every kind of method learns its user, and no client can choose one.
 #include "club.h"
+#include "troupe/actors/calls/caller_address.h"
 
 namespace troupe {
 namespace {
@@ -17,8 +18,10 @@ TEST_F(WhoCallsTest, AMethodSeesItsUserAndTheClaims) {
             "ann nick=ä\nroles\nadmin nick= directly");
 }
 
-TEST_F(WhoCallsTest, AClientCannotNameAUser) {
-  auto club = harness.Get<Club>("a", {.metadata = MetadataOfUser("ann", {{"roles", "admin"}})});
+TEST_F(WhoCallsTest, AClientCannotNameAUserOrAnAddress) {
+  const CallMetadata forged =
+      MetadataOfUser("ann", {{"roles", "admin"}}).With(kCallerAddress, "1.1.1.1");
+  auto club = harness.Get<Club>("a", {.metadata = forged});
   EXPECT_EQ(harness.Await(club.Note("")), "nobody");
 }
 
@@ -50,11 +53,11 @@ TEST_F(WhoCallsTest, ACallbackOfAReadIsNotTakenForTheProgram) {
               HasSubstr("cannot tell to which $readOnly call this code belongs"));
 }
 
-TEST_F(WhoCallsTest, ARunThatIsReplayedHasTheSameUser) {
-  auto club = As("ann");
+TEST_F(WhoCallsTest, ARunThatIsReplayedHasTheSameUserAndAddress) {
+  auto club = harness.Get<Club>("{a}", harness.AsUser("ann", {}, "1.1.1.1"));
   harness.NextCall(harness.Get<Club>("far")).Waits(absl::Seconds(1));
   harness.NextCall(club).KillsItsNode(absl::Milliseconds(100));
-  EXPECT_EQ(harness.Await(club.Note("far")), "ann");
+  EXPECT_EQ(harness.Await(club.Note("far")), "ann at 1.1.1.1");
 }
 
 TEST_F(WhoCallsTest, AWorkflowKeepsItsStarterThroughAFailover) {
