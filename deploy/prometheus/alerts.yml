@@ -145,7 +145,7 @@ groups:
       - alert: TroupePublicPortFull
         expr: |
           troupe_public_connections > 0.9 * troupe_public_connections_max
-          or sum without(reason) (rate(troupe_public_refused_total{reason=~"port-full|evicted"}[2m])) > 0
+          or sum without(reason) (rate(troupe_public_refused_total{reason=~"port-full|evicted|buffers-full|subscriptions-full"}[2m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -91,8 +91,8 @@ void Seat::Identify(absl::Time now, const Owner& owner) {
   if (owner == connection_->owner()) return;  // Only this thread changes the owner.
   const std::lock_guard lock(limits_.mutex_);
   GiveTo(owner);
-  // A user pays for its own connection, so that thousands behind one router can connect at once.
-  // But a user who is over its rate does not, or it could connect without any limit.
+  // A user pays for its connection with its first request, so that thousands behind one router can
+  // connect at once. A user who is over its rate cannot pay, so then the address stays charged.
   const Rate rate = limits_.RateOf(owner);
   if (charged_.empty() || !owner.is_user() ||
       limits_.requests_.Wait(now, owner.text(), rate) > absl::ZeroDuration()) {
@@ -100,7 +100,6 @@ void Seat::Identify(absl::Time now, const Owner& owner) {
   }
   const Owner address("", std::exchange(charged_, ""));
   limits_.new_connections_.Refund(now, address.text(), limits_.RateOf(address), 1);
-  limits_.requests_.Charge(now, owner.text(), rate, 1);
 }
 
 std::optional<Refusal> Seat::BeginStream() {

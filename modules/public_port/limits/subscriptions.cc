@@ -9,6 +9,8 @@ namespace troupe {
 namespace {
 
 constexpr size_t kSubscriptionBytes = 4 << 10;  // With the longest key. Most take half as much.
+// For each one, a rule may ask an actor every few seconds, which no rate counts.
+constexpr size_t kSubscriptionsOfOwnerMax = 8192;
 // Each topic needs a feed, which costs much more than a further reader of it.
 constexpr size_t kTopicsOfOwnerMax = 1024;
 // A feed ends a second after its last reader, so eviction has to begin before all are taken.
@@ -49,6 +51,8 @@ Subscriptions::Entry::~Entry() {
 
 std::optional<Refusal> Subscriptions::MakeRoom(const Owner& owner, std::optional<TopicId> topic,
                                                size_t memory_bytes) {
+  if (shares_.HeldBy(owner) >= kSubscriptionsOfOwnerMax)
+    return TooManySubscriptions(PublicReason::kSubscriptions);
   bool is_full = shares_.total() >= memory_bytes / kSubscriptionBytes;
   if (topic) {
     const OwnerId id = absl::HashOf(owner.text());

@@ -99,6 +99,8 @@ kj::Promise<void> SocketCalls::AskUntilKnown(const Held& held, kj::Promise<void>
   });
 }
 
+// Sends or refuses the first held call to one actor when its verdict comes, and goes on to the
+// next.
 kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict) {
   Held& held = lane->second.front();
   auto send = [this, &held] {
@@ -129,6 +131,7 @@ kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<
       .then(kj::mv(go_on));
 }
 
+// Also gives the call its sequence, by which the actor's shard recognizes a retry (S1).
 std::optional<HttpReply> SocketCalls::WhyOutOfOrder(const SocketMessage& message) {
   if (self_.resumable && (message.id <= sequence_ || message.oldest == 0))
     return Problem(
@@ -190,6 +193,7 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
       sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema), Count(bytes)));
 }
 
+// Makes the session the sender of the call, in place of this node, which may be dead at the retry.
 void SocketCalls::Number(const SocketMessage& message, uint64_t sequence,
                          CallHeader& header) const {
   SetProxied({.sender = SenderOfSession(self_, header.actor),

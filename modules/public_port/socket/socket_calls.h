@@ -25,7 +25,7 @@ class SocketCalls {
   ~SocketCalls() { line_->closed = true; }
   KJ_DISALLOW_COPY(SocketCalls);
 
-  bool has_room() const;
+  bool has_room() const;  // For another open call, both on this socket and for its owner.
   // For kCall and kPublish. Resolves when the call is sent, refused or held, and the next may
   // begin.
   Task<void> Begin(SocketMessage& message);
@@ -48,6 +48,8 @@ class SocketCalls {
     absl::Time since;
     std::shared_ptr<void> counted;
   };
+  // By the type and key of the actor. Calls to one actor keep their order, and others need not
+  // wait.
   using HeldByActor = std::map<std::pair<uint64_t, std::string>, std::list<Held>>;
 
   void SendIfAllowed(SocketMessage& message, HttpCall& call, const Wish& wish);

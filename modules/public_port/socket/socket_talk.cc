@@ -102,9 +102,7 @@ Task<void> SocketTalk::Do(SocketMessage& message) {
 }
 
 Task<void> SocketTalk::Call(SocketMessage& message) {
-  auto fan_out_is_paid = WaitWhileRefused(
-      [this] { return worker_.limits.WhyNoFanOut(worker_.self.Now(), self_.owner); });
-  co_await fan_out_is_paid;
+  co_await WaitForFanOut();
   for (absl::Duration pause = absl::Milliseconds(1); !calls_.has_room(); pause *= 2) {
     SayWait();
     co_await timer_.afterDelay(ToKj(std::min(pause, kSocketPauseMax)));
@@ -114,6 +112,7 @@ Task<void> SocketTalk::Call(SocketMessage& message) {
 
 Task<void> SocketTalk::AddStanding(const SocketMessage& message) {
   co_await Pay(Subscriptions::kCostOfOne);
+  if (message.type == SocketRequest::kJoin) co_await WaitForFanOut();  // OnJoin() may publish.
   co_await standing_.Add(message);
 }
 
@@ -132,6 +131,8 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
   if (user == nullptr) co_return;
   self_.owner = Owner(user->name, self_.address);
   seat_.Identify(worker_.self.Now(), self_.owner);
+  // The hello is never refused for a rate: if the user cannot pay for it, the address has.
+  if (self_.owner.is_user()) worker_.limits.Take(worker_.self.Now(), self_.owner);
   if (const auto why = seat_.BeginStream())
     co_return self_.Refuse(0, worker_.refusals.Refuse(*why, {user->name, self_.address}));
   online_.emplace(worker_.shared.online, user->name);
@@ -175,6 +176,11 @@ kj::Promise<void> SocketTalk::WatchExpiry() {
 Task<void> SocketTalk::Pay(size_t requests) {
   return WaitWhileRefused(
       [this, requests] { return worker_.limits.Take(worker_.self.Now(), self_.owner, requests); });
+}
+
+Task<void> SocketTalk::WaitForFanOut() {
+  return WaitWhileRefused(
+      [this] { return worker_.limits.WhyNoFanOut(worker_.self.Now(), self_.owner); });
 }
 
 // The pauses grow, because thousands of sockets may wait for the rate of one address.

@@ -1,5 +1,9 @@
 // SocketTalk: takes the messages of one socket in their order, as fast as its user's limits allow.
 //
+// A socket has four layers. FrameReader turns bytes into frames, and Endpoint does the I/O and the
+// pings. This class checks the user and pays for each message. It then hands calls to SocketCalls,
+// and subscriptions and presences to StandingRequests.
+//
 // For one event loop only. Its arguments outlive it, and it outlives its promise.
 #pragma once
 
@@ -36,6 +40,7 @@ class SocketTalk {
   // A socket that is over a limit is not refused, but slowed down: its next message is not read, so
   // TCP holds the client back (README.md S6).
   Task<void> Pay(size_t requests);
+  Task<void> WaitForFanOut();
   Task<void> WaitWhileRefused(std::function<std::optional<Refusal>()> attempt);
   void SayWait();
   kj::Promise<void> KeepSayingWait();

@@ -103,6 +103,7 @@ void StandingRequests::Join(Entry& entry) {
                       });
 }
 
+// Ends the entry when its user loses the right: the token expires, or the rules change their mind.
 void StandingRequests::Guard(Entry& entry) {
   entry.allowed =
       worker_.users.WhileAllowed(self_.user, entry.wish)

@@ -52,6 +52,7 @@ TEST(PublicLimits, AnAddressPaysOnlyForTheConnectionsThatGetNoUser) {
   const auto connect = [&](const std::string& user) {
     const auto seated = limits.Accept(now, "router", PublicLimits::Peer::kClient, 10);
     if (seated.seat != nullptr) seated.seat->Identify(now, Owner(user, "router"));
+    limits.Take(now, Owner(user, "router"));
     return seated.seat != nullptr;
   };
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(connect(std::to_string(i)));

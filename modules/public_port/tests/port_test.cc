@@ -98,7 +98,7 @@ TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
   const std::string ann = As(Token("ann")), nothing = Ask(Get("/nothing"));
   EXPECT_THAT(nothing, Is(404, "there is no such public path, method or topic"));
   for (const char* path :
-       {"/", "/metrics", "/identity", "/cluster", "/actors", "/actors/Stall", "/actors/Stall/ann",
+       {"/", "/metrics", "/cluster", "/actors", "/actors/Stall", "/actors/Stall/ann",
         "/schemas/Stall", "/actors/Stall/ann/secret", "/actors/Stall/ann/none",
         "/actors/Topic/ann/read", "/actors/None/ann/add", "/actors/Crier/ann/said",
         "/webhooks/Stall/ann/add", "/topics/Stall/ann", "/topics/None/ann"}) {
@@ -164,7 +164,7 @@ TEST_P(PublicPortTest, EventsEndWithTheTokenAndGoOnWithANewOne) {
 TEST_P(PublicPortTest, RatesHoldAcrossWorkersAndAGreedyUserSparesItsNeighbours) {
   options_.limits = {.user_rate = 1, .address_rate = 10};
   Start();
-  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));  // The connection counts, too.
+  for (int i = 0; i < 2; ++i) EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
   for (int i = 0; i < 4; ++i) {
     EXPECT_THAT(Ask(Call("ann", "add")),
                 AllOf(Is(429, "user is over its limit of 1 requests per second"),

@@ -85,12 +85,13 @@ TEST_P(SessionTest, OneUserCannotTakeAllWaitingCallsOfAWorker) {
   options_.users.allow = {"read Crier/*"};
   Start({"a", "b", "c"}, 1);
   std::list<SocketPeer> eve;
-  for (int i = 0; i < 1025; ++i) {
+  for (int i = 0; i < 1024; ++i) {
     if (i % 256 == 0) eve.push_back(Login("eve"));
     ASSERT_THAT(
         eve.back().Ask("{'type':'subscribe','id':", i + 1, ",'path':'/topics/Crier/t", i, "'}"),
         HasSubstr("subscribed"));
   }
+  eve.push_back(Login("eve"));
   EXPECT_THAT(
       eve.back().Ask(Subscribe(1)),
       HasSubstr("this user or address has too many subscriptions and presences; try again later"));

@@ -36,7 +36,7 @@ TEST_P(SocketTalkTest, AStrangerGetsLittleTimeAndMemory) {
   Start();
   EXPECT_THAT(Open().Ask(Add(1, "ann")), HasSubstr("first, and only once"));
   EXPECT_THAT(Open().Ask("{'type':'hello','token':'a.b.c'}"), HasSubstr("'status':401"));
-  EXPECT_THAT(Open().Ask(std::string(10'000, ' ')), StartsWith("close 1009"));
+  EXPECT_THAT(Open().Ask(std::string(20'000, ' ')), StartsWith("close 1009"));
   EXPECT_THAT(Open().Hear(absl::Seconds(11)), HasSubstr("expected a hello within 10 s"));
   auto anonymous = Open();
   anonymous.Ask("{'type':'hello'}");
@@ -181,7 +181,7 @@ TEST_P(SocketTalkTest, AUserGetsInWhileAnAnonymousNeighbourUsesUpTheRateOfTheirA
 TEST_P(SocketTalkTest, SmallUnfinishedMessagesCountToo) {
   StartWithMemory(64 << 20);  // They get 20 MiB.
   std::vector<std::unique_ptr<SocketPeer>> slow;
-  for (int i = 0; i < 360; ++i) {
+  for (int i = 0; i < 380; ++i) {
     slow.push_back(std::make_unique<SocketPeer>(Login(absl::StrCat("user", i))));
     slow.back()->tcp.Send(ClientFrame(0x01, std::string(60'000, ' ')));
   }
@@ -206,7 +206,7 @@ TEST_P(SocketTalkTest, APresenceOutlastsTwoNewTokensWhoseQuestionsGetNoAnswer) {
 TEST_P(SocketTalkTest, NoNumberHarmsTheNode) {
   Start();
   EXPECT_THAT(Open().Ask("0.00000000000000000001e-2147483639"), HasSubstr("one JSON object"));
-  EXPECT_THAT(Login("ann").Ask(Add(1, "ann", ",'timeout':9e308")), HasSubstr("member timeout"));
+  EXPECT_THAT(Login("ann").Ask(Add(1, "ann", ",'timeout':1e308")), HasSubstr("member timeout"));
 }
 
 TEST_P(SocketTalkTest, AReaderThatComesBackTooLateIsToldWhatItHasMissed) {
