@@ -43,6 +43,7 @@ std::optional<Verb> VerbOfTopic(std::string_view method) {
 // The ids of troupe's own schema files that have interfaces. A test keeps the list complete.
 constexpr uint64_t kOwnSchemaFiles[] = {
     0xa73a01200328bae3,  // bag.capnp
+    0xf2b85c07d91e4a63,  // ban_list.capnp
     0xd3a94be07c51f826,  // files.capnp
     0xc47d20b9e6a1f358,  // jobs.capnp
     0x9b3e71c5d08a46f2,  // team.capnp

@@ -42,6 +42,8 @@ constexpr RefusalRow kRefusalRows[] = {
     {PublicReason::kUnknownMethod, "unknown-method", 404, "", LogLevel::kWarning},
     {PublicReason::kNoRule, "no-rule", 404, "public-rules", LogLevel::kWarning},
     {PublicReason::kForbidden, "forbidden", 403, "public-rules", LogLevel::kInfo},
+    {PublicReason::kBanned, "banned", 403, "", LogLevel::kInfo},
+    {PublicReason::kKicked, "kicked", 403, "", LogLevel::kInfo},
 
     {PublicReason::kUserRate, "user-rate", 429, "public-user-rate", LogLevel::kWarning},
     {PublicReason::kAddressRate, "address-rate", 429, "public-address-rate", LogLevel::kWarning},

@@ -40,6 +40,8 @@ enum class PublicReason : uint8_t {
   kUnknownMethod,
   kNoRule,
   kForbidden,
+  kBanned,
+  kKicked,
   // Limits.
   kUserRate,
   kAddressRate,

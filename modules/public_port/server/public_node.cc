@@ -248,6 +248,9 @@ Task<void> PublicNode::Watch() {
 // Once a node has keys, it keeps them while the provider is down. So only a node that has started
 // during such an outage lacks them, and the others can serve its users.
 std::string PublicNode::WhyNotReady() const {
+  if (const SharedMap map = node_.membership().map();
+      map != nullptr && HasBanList(*map) && shared_->workers_with_bans < node_.workers().size())
+    return "this node has not read the list of bans yet";
   const PublishedKeys* keys = shared_->users.published();
   if (keys == nullptr || keys->HasSucceeded(1)) return "";
   return "this node has not got the keys of users yet (setting public-jwt-keys)";

@@ -7,6 +7,7 @@
 #include "troupe/actors/program/node_settings.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/http/server/http_origins.h"
+#include "troupe/patterns/topic.capnp.h"
 #include "troupe/public_port/server/public_node.h"
 #include "troupe/public_port/users/users_settings.h"
 #include "troupe/runtime/socket_address.h"
@@ -122,6 +123,11 @@ void PublicPort::AddSettings(std::vector<SettingInfo>& table, SettingSources&) c
 }
 
 absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup) {
+  if (setup.registry.Find(capnp::typeId<schema::BanList>()) != nullptr &&
+      setup.registry.Find(capnp::typeId<schema::Topic>()) == nullptr) {
+    return absl::InvalidArgumentError(
+        "a program that hosts BanList must host Topic, too: add Host<troupe::Topic>()");
+  }
   options_.listen = settings.Text("public-listen");
   if (options_.listen.empty() || setup.instead != nullptr) return absl::OkStatus();
   options_.cert = settings.Text("public-cert");

@@ -78,6 +78,8 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (auto refusal = worker_.limits.Take(worker_.self.Now(), owner_, CostOfHead(request_)))
     co_return Refuse(*refusal);
   if (!user.ok()) co_return worker_.refusals.OfToken(user.error(), client());
+  if (!worker_.bans.loaded() && !user_->is_anonymous()) co_await worker_.bans.WhenLoaded();
+  if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
 
   const auto type = worker_.users.TypeNamed(request_.path[1]);
   if (!type) co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1]));
@@ -119,6 +121,8 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
+  // A client may hold its body back until its user is banned.
+  if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
   auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
                                         : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is evicted, so it goes on counting.
@@ -135,6 +139,9 @@ Task<HttpReply> UserRequest::Stream() {
   if (!worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(wish_.verb, request_.path[1]));
   if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
+  // Before the rules are judged, so that no kick is missed while an actor is asked.
+  auto thrown_out = worker_.bans.WhenKicked(user_->name, wish_.verb, {wish_.type, wish_.key})
+                        .exclusiveJoin(worker_.bans.WhenDisconnected(user_->name));
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
@@ -146,10 +153,10 @@ Task<HttpReply> UserRequest::Stream() {
   auto counted = kj::heap<Subscriptions::Entry>(
       worker_.subscriptions, owner_, topic,
       [&evict = *evicted.fulfiller](const Refusal& why) { evict.fulfill(Refusal(why)); });
-  auto end_by_eviction =
-      evicted.promise.then([&refusals = worker_.refusals, user = user_](Refusal&& why) {
-        return LastEvent(refusals.Refuse(why, {user->name, user->address}));
-      });
+  auto end_by_refusal = evicted.promise.exclusiveJoin(kj::mv(thrown_out))
+                            .then([&refusals = worker_.refusals, user = user_](Refusal&& why) {
+                              return LastEvent(refusals.Refuse(why, {user->name, user->address}));
+                            });
   auto end = worker_.users.WhileAllowed(user_, wish_)
                  .exclusiveJoin(draining_.addBranch())
                  .then([] { return std::string(); },
@@ -157,7 +164,7 @@ Task<HttpReply> UserRequest::Stream() {
                         address = address_](kj::Exception&& e) {
                          return LastEvent(refusals.OfRules(e, {user->name, address}));
                        })
-                 .exclusiveJoin(kj::mv(end_by_eviction))
+                 .exclusiveJoin(kj::mv(end_by_refusal))
                  .attach(kj::mv(counted), kj::mv(evicted.fulfiller), kj::mv(end_stream));
   auto opened = StreamTopic(worker_.topics, request_, identify_);
   HttpReply reply = co_await opened;

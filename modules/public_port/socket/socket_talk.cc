@@ -119,11 +119,19 @@ Task<void> SocketTalk::AddStanding(const SocketMessage& message) {
 // ---- Tokens
 
 // Resolves to null if it has closed the connection.
-kj::Promise<SharedUser> SocketTalk::FindUser(const std::string& token) {
-  return worker_.users.Identify(token, self_.address).catch_([this](kj::Exception&& e) {
-    self_.Refuse(0, worker_.refusals.OfToken(e, self_.client()));
-    return SharedUser();
-  });
+Task<SharedUser> SocketTalk::FindUser(const std::string& token) {
+  auto identified = worker_.users.Identify(token, self_.address);
+  auto found = co_await Settled(identified);
+  if (!found.ok()) {
+    self_.Refuse(0, worker_.refusals.OfToken(found.error(), self_.client()));
+    co_return nullptr;
+  }
+  const SharedUser user = found.value();
+  if (!worker_.bans.loaded() && !user->is_anonymous()) co_await worker_.bans.WhenLoaded();
+  const auto refusal = worker_.bans.WhyShutOut(user->name);
+  if (!refusal) co_return user;
+  self_.Refuse(0, worker_.refusals.Refuse(*refusal, {user->name, self_.address}));
+  co_return nullptr;
 }
 
 Task<void> SocketTalk::Hello(const SocketMessage& message) {
@@ -140,6 +148,12 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
   if (self_.resumable) self_.connection = message.connection;
   Welcome(user);
+  thrown_out_ = worker_.bans.WhenDisconnected(user->name)
+                    .then([this](Refusal&& why) {
+                      self_.Refuse(0, self_.Logged(why));
+                      standing_.LeaveAll();  // Without the grace time of a lost connection.
+                    })
+                    .eagerlyEvaluate(nullptr);
 }
 
 Task<void> SocketTalk::Renew(const SocketMessage& message) {

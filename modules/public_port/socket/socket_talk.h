@@ -31,7 +31,7 @@ class SocketTalk {
   Task<void> Do(SocketMessage& message);
   Task<void> Hello(const SocketMessage& message);
   Task<void> Renew(const SocketMessage& message);
-  kj::Promise<SharedUser> FindUser(const std::string& token);
+  Task<SharedUser> FindUser(const std::string& token);
   void Welcome(SharedUser user);
   kj::Promise<void> WatchExpiry();
   Task<void> Call(SocketMessage& message);
@@ -57,6 +57,8 @@ class SocketTalk {
   StandingRequests standing_{self_, server_.visits_};
   absl::Time said_wait_ = absl::InfinitePast();
   kj::Promise<void> deadline_;  // Of the hello, and then of the token.
+  kj::Promise<void> thrown_out_ =
+      nullptr;  // Ends the socket if its user is banned or disconnected.
 };
 
 }  // namespace troupe

@@ -46,6 +46,9 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   entry.counted = std::make_unique<Subscriptions::Entry>(
       worker_.subscriptions, self_.owner, topic,
       [this, &entry](const Refusal& why) { Refuse(entry, self_.Logged(why)); });
+  entry.kicked = worker_.bans.WhenKicked(self_.user->name, verb, {wish.type, wish.key})
+                     .then([this, &entry](Refusal&& why) { Refuse(entry, self_.Logged(why)); })
+                     .eagerlyEvaluate(nullptr);
   if (!judged) co_return Begin(entry, schema, message.after);
   // A rule may ask a busy actor, for which the other requests do not wait.
   entry.judged =

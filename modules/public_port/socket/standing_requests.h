@@ -37,7 +37,7 @@ class StandingRequests {
     int failed_checks = 0;  // In a row, for new tokens.
     std::unique_ptr<TopicCursor> cursor = nullptr;
     std::unique_ptr<Subscriptions::Entry> counted = nullptr;
-    kj::Promise<void> joining = nullptr, allowed = nullptr;
+    kj::Promise<void> joining = nullptr, allowed = nullptr, kicked = nullptr;
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;

@@ -3,6 +3,7 @@
 #include "troupe/actors/main.h"
 #include "troupe/http/http.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/public_port/ban_list.h"
 #include "troupe/public_port/public_port.h"
 
 int main(int argc, char** argv) {
@@ -12,5 +13,7 @@ int main(int argc, char** argv) {
       .With<troupe::Http>()
       .With<troupe::PermissionsFile>()
       .With<troupe::PublicPort>()
+      .With<troupe::StateMaps>()
+      .Host<troupe::BanList>()
       .Run();
 }

@@ -188,6 +188,11 @@ kj::Promise<SharedUser> Logins::Refuse(std::string why, const std::string& addre
       .then([why = std::move(why)]() -> kj::Promise<SharedUser> { return BadToken(why); });
 }
 
+void Logins::Forget(const std::string& user) {
+  if (node_.options().authenticate == nullptr) return;
+  absl::erase_if(cache_, [&user](const auto& known) { return known.second.user->name == user; });
+}
+
 kj::Exception Logins::Conceal(const char* checked, const kj::Exception& error) {
   if (const auto held_back = warnings_.Admit(host_.clock().Now())) {
     host_.log().Warning("the check of a user has failed",

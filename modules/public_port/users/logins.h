@@ -29,6 +29,7 @@ class Logins {
   Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin);
 
   kj::Promise<SharedUser> Identify(const std::string& token, const std::string& address);
+  void Forget(const std::string& user);  // What the program's function has said about this user.
   // Logs an error of the program's code, and returns what its user may see of it.
   kj::Exception Conceal(const char* checked, const kj::Exception& error);
 

@@ -68,6 +68,8 @@ kj::Promise<SharedUser> PublicUsers::Identify(const std::string& token,
   return logins_->Identify(token, address);
 }
 
+void PublicUsers::Forget(const std::string& user) { logins_->Forget(user); }
+
 const char* PublicUsers::WhyVoid(const KnownUser& user) const {
   if (ClusterClock::Of(host_).Now() >= user.expires) return "has expired";
   const auto has_signer = [&user](const JwtKeys& keys) {

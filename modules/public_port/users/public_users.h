@@ -37,6 +37,8 @@ class PublicUsers {
 
   // An empty token gives an anonymous user. `address` pays for the check of a new token.
   kj::Promise<SharedUser> Identify(const std::string& token, const std::string& address);
+  // Makes the program's function `authenticate` check the user's tokens again.
+  void Forget(const std::string& user);
   // Returns why the user's token counts no longer, such as "has expired", or null.
   const char* WhyVoid(const KnownUser& user) const;
 

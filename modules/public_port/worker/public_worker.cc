@@ -33,6 +33,19 @@ class PublicOrigin final : public CallOrigin {
   Router::Caller caller_;
 };
 
+// Sends the few calls that the port needs for itself, which the public's share does not limit.
+class PortsOwnOrigin final : public CallOrigin {
+ public:
+  explicit PortsOwnOrigin(Router& router) : caller_(router) {}
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const SendOptions& options) override {
+    return caller_.Call({target, interface_id, method_id}, std::move(params), options);
+  }
+
+ private:
+  Router::Caller caller_;
+};
+
 }  // namespace
 
 kj::Promise<kj::Own<kj::AsyncIoStream>> PublicShared::Open(Host& host,
@@ -45,7 +58,11 @@ PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
     : parts(of_worker),
       shared(of_node),
       calls(
-          kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry) {
+          kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry),
+      bans(host, kj::refcounted<PortsOwnOrigin>(parts.router),
+           {.map = [this] { return self.map; },
+            .on_loaded = [this] { ++shared.workers_with_bans; },
+            .on_disconnect = [this](const std::string& user) { users.Forget(user); }}) {
   calls.hides_type = [this](uint64_t type) { return !users.NamesType(type); };
   topics.feeds().OnNewMessage([this](const ActorId& topic, uint64_t owner, size_t bytes) {
     const auto id = Subscriptions::IdOf(LanguageInKey(topic.key), NameInKey(topic.key));

@@ -12,6 +12,7 @@
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
+#include "troupe/public_port/bans/known_bans.h"
 #include "troupe/public_port/limits/open_call_shares.h"
 #include "troupe/public_port/limits/proxies.h"
 #include "troupe/public_port/limits/public_limits.h"
@@ -38,6 +39,7 @@ struct PublicShared {
   std::atomic<bool> ready = false;  // What /ready says.
   // Unlike `ready`, it stays true while the whole cluster has trouble, and no other node is better.
   std::atomic<bool> in_cluster = false;
+  std::atomic<size_t> workers_with_bans = 0;  // See KnownBans::loaded().
   PublicLimits limits{options.limits};
   RefusalCounts refused = {};
   OnlineUsers online = {};
@@ -74,6 +76,7 @@ struct PublicWorker {
   HttpTopics topics{host, calls};
   NodePages node{self};
   PublicUsers users{host, shared.users, calls.origin()};
+  KnownBans bans;
   Tasks open_calls{host.log(), "a public call could not be answered"};  // Outlast connections.
 };
 

@@ -1,5 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 troupe_joined_tests(public_sockets SOURCES ${sources} DEPENDS public_test_actors troupe::sim)
+troupe_schema(public_sockets_tests lounge.capnp)
 
 find_program(TROUPE_node node)
 find_path(TROUPE_NODE_MODULES ws/package.json PATHS /usr/share/nodejs)

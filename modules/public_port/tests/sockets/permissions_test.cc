@@ -1,6 +1,7 @@
 // The public port of a cluster whose own permissions allow nothing.
 #include "socket_fixture.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/public_port/ban_list.h"
 
 namespace troupe {
 namespace {
@@ -24,6 +25,8 @@ INSTANTIATE_TEST_SUITE_P(Seeds, PublicPermissionsTest, ::testing::ValuesIn(Seeds
 TEST_P(PublicPermissionsTest, ThePortNeedsNoPermissionsAndLendsNone) {
   registry_.With<Authorization>(Permissions::Parse("anonymous = []", "test"));
   registry_.Host<WardenActor>({.role = "back"});
+  registry_.Host<BanList>();  // No user is let in unless the port may read it.
+  registry_.With<StateMaps>();
   roles_["a"] = {"default"};  // So it has to ask for the schema.
   options_.users.types = {capnp::Schema::from<Warden>()};
   options_.users.allow = {"Warden", "Stall.add", "publish Crier", "read Crier if Warden.admits"};

@@ -1,0 +1,47 @@
+// BanList: the actor type that stores the bans of users (bans.h). A program hosts it like any other
+// type, and together with Topic, through which it wakes the nodes:
+//
+//   troupe::Main(argc, argv).Host<troupe::BanList>().Host<troupe::Topic>().Run();
+//
+// Without troupe::all, also add the modules Reminders, StateMaps and Topics. Like all state, bans
+// outlast a restart of the whole cluster only if the nodes have data directories.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "troupe/actors/actor.h"
+#include "troupe/patterns/topic_actor.h"
+#include "troupe/public_port/ban_list.capnp.h"
+#include "troupe/state_map/state_map.h"
+
+namespace troupe {
+
+inline constexpr char kBanListKey[] = "all";  // Of the cluster's one list, and of its topic.
+
+class BanList final : public Actor<schema::BanList, schema::BanListState> {
+  kj::Promise<void> ban(BanContext call) override;
+  kj::Promise<void> unban(UnbanContext call) override;
+  kj::Promise<void> kick(KickContext call) override;
+  kj::Promise<void> disconnect(DisconnectContext call) override;
+  kj::Promise<void> bannedUntil(BannedUntilContext call) override;
+  kj::Promise<void> list(ListContext call) override;
+  kj::Promise<void> changes(ChangesContext call) override;
+  void Save(schema::BanListState::Builder) const override {}
+  void Load(schema::BanListState::Reader) override {}
+
+  void Announce(schema::BanChange::Kind kind, const std::string& user,
+                kj::FunctionParam<void(schema::BanChange::Builder)> add_details);
+  void WriteNewest(schema::BanMark::Builder out) const;
+  bool Knows(schema::BanMark::Reader mark) const;
+  void Drop(const std::string& user);
+  void DropEnded();
+
+  StateMap<std::string, int64_t> until_{*this, "until"};  // In milliseconds since 1970, by user.
+  // An index of the bans that end, the earliest first. Its values mean nothing.
+  StateMap<std::pair<int64_t, std::string>, uint8_t> ending_{*this, "ending"};
+  StateMap<uint64_t, schema::BanChange> changes_{*this, "changes"};  // The newest, by number.
+};
+
+}  // namespace troupe

@@ -1,0 +1,233 @@
+#include "troupe/public_port/bans/known_bans.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/values.h"
+#include "troupe/actors/who_calls.h"
+#include "troupe/patterns/topics/named_key.h"
+#include "troupe/patterns/topics/topic_reader.h"
+#include "troupe/public_port/ban_list.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/log_throttle.h"
+
+namespace troupe {
+namespace {
+
+// The topic usually wakes a worker at once. This look is for a topic that fails over, and for a
+// list that is restored or erased, which publishes nothing.
+constexpr absl::Duration kLookAtBansEvery = absl::Seconds(2);
+constexpr absl::Duration kLookAtBansAgain = absl::Milliseconds(100);  // Until a look succeeds.
+constexpr absl::Duration kReadBansLimit = absl::Seconds(5);           // Outlasts a failover.
+constexpr absl::Duration kForgetEndedBansEvery = absl::Minutes(10);
+
+// The metadata marks a call as the public port's, which the cluster's permissions do not judge.
+schema::BanList::Client BanListAt(const kj::Own<CallOrigin>& origin) {
+  return Refer<schema::BanList>(Share(origin), kBanListKey,
+                                {.deadline = kReadBansLimit, .metadata = MetadataOfUser("")});
+}
+
+// A waiter keeps this hash in place of a key, which may be long.
+uint64_t HashOfPlace(Verb verb, const ActorId& place) {
+  return ActorKeyHash(place) + (verb == Verb::kRead);
+}
+
+// A program names a topic by its actor, and a user by its language and name.
+uint64_t HashOfPlace(const ActorId& actor) {
+  if (actor.type != capnp::typeId<schema::Topic>()) return HashOfPlace(Verb::kJoin, actor);
+  return HashOfPlace(Verb::kRead, {LanguageInKey(actor.key), std::string(NameInKey(actor.key))});
+}
+
+Refusal BanRefusal(const std::string& user, absl::Time until) {
+  const std::string end = absl::FormatTime(" until %Y-%m-%dT%H:%M:%SZ", until, absl::UTCTimeZone());
+  return {PublicReason::kBanned, absl::StrCat("not allowed: user ", user, " is banned",
+                                              until == absl::InfiniteFuture() ? "" : end)};
+}
+
+}  // namespace
+
+bool HasBanList(const ClusterState& map) {
+  const HostedType* const type = map.FindType(capnp::typeId<schema::BanList>());
+  return type != nullptr && !type->retired;
+}
+
+// Is listed in `waiters_` as long as its promise exists. Without a place, it stands for a whole
+// socket or stream.
+class KnownBans::Waiter {
+ public:
+  Waiter(kj::PromiseFulfiller<Refusal>& of_promise, KnownBans& all, const std::string& user,
+         std::optional<uint64_t> at)
+      : fulfiller(of_promise), place(at), all_(all), entry_(all.waiters_.emplace(user, this)) {}
+  ~Waiter() { all_.waiters_.erase(entry_); }
+  KJ_DISALLOW_COPY(Waiter);
+
+  kj::PromiseFulfiller<Refusal>& fulfiller;
+  const std::optional<uint64_t> place;
+
+ private:
+  KnownBans& all_;
+  const std::multimap<std::string, Waiter*>::iterator entry_;
+};
+
+KnownBans::KnownBans(Host& host, kj::Own<CallOrigin> origin, Hooks hooks)
+    : host_(host), origin_(kj::mv(origin)), hooks_(std::move(hooks)), following_(Follow()) {}
+
+KnownBans::~KnownBans() noexcept(false) = default;
+
+kj::Promise<void> KnownBans::WhenLoaded() {
+  return loading_.addBranch().exclusiveJoin(host_.timer().afterDelay(ToKj(kReadBansLimit)));
+}
+
+std::optional<Refusal> KnownBans::WhyShutOut(const std::string& user) const {
+  if (!loaded_ && !user.empty())
+    return Refusal{PublicReason::kUnchecked, "cannot check the list of bans now: try again"};
+  if (until_.empty()) return std::nullopt;
+  const auto ban = until_.find(user);
+  if (ban == until_.end() || ban->second <= ClusterClock::Of(host_).Now()) return std::nullopt;
+  return BanRefusal(user, ban->second);
+}
+
+kj::Promise<Refusal> KnownBans::WhenDisconnected(const std::string& user) {
+  if (user.empty()) return kj::NEVER_DONE;
+  if (auto why = WhyShutOut(user)) return *std::move(why);
+  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user, std::nullopt);
+}
+
+kj::Promise<Refusal> KnownBans::WhenKicked(const std::string& user, Verb verb,
+                                           const ActorId& place) {
+  if (user.empty()) return kj::NEVER_DONE;
+  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user, HashOfPlace(verb, place));
+}
+
+// A promise goes on only in a later turn of the event loop, so `waiters_` does not change here.
+void KnownBans::End(const std::string& user, std::optional<uint64_t> place, const Refusal& why) {
+  for (auto [at, end] = waiters_.equal_range(user); at != end; ++at) {
+    if (at->second->place == place) at->second->fulfiller.fulfill(Refusal(why));
+  }
+}
+
+// ---- Following the list
+
+Task<void> KnownBans::Follow() {
+  LogThrottle warnings{1, absl::Minutes(1)};
+  for (absl::Time forget_at = absl::InfinitePast();;) {
+    auto woken = kj::newPromiseAndFulfiller<void>();  // Before the look, so that no news is missed.
+    wake_ = kj::mv(woken.fulfiller);
+    const SharedMap map = hooks_.map();
+    bool succeeded = map != nullptr;
+    if (map != nullptr && !HasBanList(*map)) {
+      until_.clear();
+      mark_.reset();
+      listening_.reset();
+      SetLoaded();
+    } else if (map != nullptr) {
+      if (!listening_) listening_.emplace(Listen());
+      auto reading = ReadChanges().AsPromise();
+      const auto read = co_await Settled(reading);
+      succeeded = read.ok();
+      if (!succeeded && warnings.Admit(host_.clock().Now())) {
+        host_.log().Warning(loaded_ ? "the list of bans cannot be read, so its last copy counts"
+                                    : "the list of bans cannot be read, so no user is let in",
+                            {{"error", Words(read.error())}});
+      }
+    }
+    if (const absl::Time now = ClusterClock::Of(host_).Now(); now >= forget_at) {
+      absl::erase_if(until_, [now](const auto& ban) { return ban.second <= now; });
+      forget_at = now + kForgetEndedBansEvery;
+    }
+    auto pause = host_.timer()
+                     .afterDelay(ToKj(succeeded ? kLookAtBansEvery : kLookAtBansAgain))
+                     .exclusiveJoin(kj::mv(woken.promise));
+    co_await pause;
+  }
+}
+
+// The first answer comes at once, and says where the topic's log ends.
+Task<void> KnownBans::Listen() {
+  const ActorId topic{capnp::typeId<schema::Topic>(),
+                      NamedKey("topic", kBanListKey, capnp::typeId<schema::BanNews>())};
+  TopicReader reader(host_, Share(origin_), topic, {{kReadByNode, "true"}});
+  for (TopicPlace place;;) {
+    auto awaited = reader.Await(place);
+    const TopicPage page = co_await awaited;
+    place = page.span.end();
+    wake_->fulfill();
+  }
+}
+
+// The list may change between two pages. ReadChanges() makes up for that, because it goes on from
+// the mark of the first page. The old copy counts until the new one is whole.
+Task<void> KnownBans::ReadAll() {
+  absl::flat_hash_map<std::string, absl::Time> until;
+  std::optional<Mark> mark;
+  std::string last;
+  for (bool more = true; more;) {
+    auto request = BanListAt(origin_).listRequest();
+    request.setAfter({last.c_str(), last.size()});
+    kj::Promise<capnp::Response<schema::BanList::ListResults>> asked = request.send();
+    const auto page = co_await asked;
+    if (!mark) mark = {page.getNewest().getNumber(), page.getNewest().getNonce()};
+    for (const auto ban : page.getBans()) {
+      last = plain::Bytes::Read(ban.getUser());
+      until.emplace(last, plain::Time::Read(ban.getUntil()));
+    }
+    more = page.getMore();
+  }
+  until_ = std::move(until);
+  mark_ = mark;
+  for (const auto& [user, waiter] : waiters_) {
+    if (auto why = waiter->place ? std::nullopt : WhyShutOut(user))
+      waiter->fulfiller.fulfill(*std::move(why));
+  }
+}
+
+Task<void> KnownBans::ReadChanges() {
+  for (bool more = true; more;) {
+    if (!mark_) co_await ReadAll();
+    auto request = BanListAt(origin_).changesRequest();
+    request.getAfter().setNumber(mark_->number);
+    request.getAfter().setNonce(mark_->nonce);
+    kj::Promise<capnp::Response<schema::BanList::ChangesResults>> asked = request.send();
+    const auto page = co_await asked;
+    for (const auto change : page.getChanges()) Apply(change);
+    if (!page.getKnown()) mark_.reset();
+    more = page.getMore() || !page.getKnown();
+  }
+  SetLoaded();
+}
+
+void KnownBans::Apply(schema::BanChange::Reader change) {
+  const std::string user = plain::Bytes::Read(change.getUser());
+  mark_ = {change.getMark().getNumber(), change.getMark().getNonce()};
+  switch (change.getKind()) {
+    case schema::BanChange::Kind::BAN:
+      until_[user] = plain::Time::Read(change.getUntil());
+      if (const auto why = WhyShutOut(user)) End(user, std::nullopt, *why);
+      break;
+    case schema::BanChange::Kind::UNBAN:
+      until_.erase(user);
+      break;
+    case schema::BanChange::Kind::KICK:
+      for (const auto place : change.getPlaces()) {
+        End(user, HashOfPlace(ReadActor(place)),
+            {PublicReason::kKicked, absl::StrCat("not allowed: user ", user, " was kicked out")});
+      }
+      break;
+    case schema::BanChange::Kind::DISCONNECT:
+      hooks_.on_disconnect(user);
+      End(user, std::nullopt,
+          {PublicReason::kExpiredToken,
+           "the token has expired early: the service wants a new one"});
+      break;
+  }
+}
+
+void KnownBans::SetLoaded() {
+  if (std::exchange(loaded_, true)) return;
+  load_.fulfiller->fulfill();
+  hooks_.on_loaded();
+}
+
+}  // namespace troupe

@@ -1,0 +1,80 @@
+// KnownBans: one worker's copy of the cluster's BanList (ban_list.capnp). So a request costs no
+// call, only a lookup, and bans hold even while the list cannot be reached. README.md has the
+// rules.
+//
+// For one event loop only. Outlives its promises.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "troupe/actors/call_origin.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/permissions/rules.h"
+#include "troupe/public_port/ban_list.capnp.h"
+#include "troupe/public_port/limits/refusals.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+bool HasBanList(const ClusterState& map);
+
+class KnownBans {
+ public:
+  struct Hooks {
+    std::function<SharedMap()> map;   // Returns the worker's newest cluster map, or null.
+    std::function<void()> on_loaded;  // Called once.
+    std::function<void(const std::string& user)> on_disconnect;  // Not for a ban.
+  };
+  // `origin` must not refuse calls because the public is busy: that is when bans are needed most.
+  KnownBans(Host& host, kj::Own<CallOrigin> origin, Hooks hooks);
+  ~KnownBans() noexcept(false);
+  KJ_DISALLOW_COPY(KnownBans);
+
+  // False from the node's start until it has read the list, or has found that the cluster has none.
+  bool loaded() const { return loaded_; }
+  kj::Promise<void> WhenLoaded();  // Or after some seconds.
+
+  // Refuses a banned user, and all users while it is not known who is banned. Anonymous users,
+  // whose name is empty, cannot be banned.
+  std::optional<Refusal> WhyShutOut(const std::string& user) const;
+
+  // Resolves when the user is banned or disconnected, at once if WhyShutOut() says so.
+  kj::Promise<Refusal> WhenDisconnected(const std::string& user);
+  // Resolves when the user is kicked from this topic (kRead) or actor (kJoin).
+  kj::Promise<Refusal> WhenKicked(const std::string& user, Verb verb, const ActorId& place);
+
+ private:
+  class Waiter;
+  struct Mark {  // As BanMark in the schema.
+    uint64_t number = 0, nonce = 0;
+  };
+
+  Task<void> Follow();
+  Task<void> Listen();
+  Task<void> ReadAll();
+  Task<void> ReadChanges();
+  void Apply(schema::BanChange::Reader change);
+  void SetLoaded();
+  void End(const std::string& user, std::optional<uint64_t> place, const Refusal& why);
+
+  Host& host_;
+  kj::Own<CallOrigin> origin_;
+  const Hooks hooks_;
+  absl::flat_hash_map<std::string, absl::Time> until_;  // By user.
+  std::optional<Mark>
+      mark_;  // The last change that `until_` has. Not set if it must be read again.
+  std::multimap<std::string, Waiter*> waiters_;  // By user.
+  bool loaded_ = false;
+  kj::PromiseFulfillerPair<void> load_ = kj::newPromiseAndFulfiller<void>();
+  kj::ForkedPromise<void> loading_ = load_.promise.fork();
+  kj::Own<kj::PromiseFulfiller<void>> wake_;  // Ends the pause after the present look at the list.
+  std::optional<Task<void>> listening_;
+  Task<void> following_;
+};
+
+}  // namespace troupe
