@@ -6,7 +6,7 @@ troupe_module(compute MODULES reminders state_map watches
   DEPENDS PkgConfig::TROUPE_ZLIB PACKAGES zlib
   ROOMS . os bulk node blobs ranks mpi teams bags map_reduce program
   ACTORS node/jobs.capnp blobs/files.capnp teams/team.capnp bags/bag.capnp
-  HEADERS bag.h blob.h blobs.h blocks.h files.h map_file.h map_reduce.h map_reduce_job.h pairs.h
+  HEADERS bag.h blob.h blobs.h files.h map_file.h map_reduce.h map_reduce_job.h pairs.h
     program.h rank.h rank_data.h shared_dirs.h task_function.h task_process.h team.h volunteer.h
   PRIVATE_INCLUDES actors/calls/limits.h actors/node/node_workers.h actors/worker/address_counts.h
     actors/worker/new_connections.h rpc/link.h runtime/blocking_thread.h runtime/host_inbox.h

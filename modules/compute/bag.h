@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Bag: tasks that the nodes and volunteers of a cluster run. Each task gets exactly one result.
 //
 //   troupe::Bag bag(client, "primes");
@@ -43,12 +45,6 @@ struct BagOptions {
   // A task fails once its function has thrown this often (1 to 100), and at least `votes` times.
   // Each try goes to a worker that has not tried the task, as long as there is one.
   int tries = 1;
-  // If true, workers run the tasks in child processes, so that no task can crash a node. False
-  // saves a few microseconds per task and one copy of each blob, but crashing tasks can then kill
-  // several nodes at once. Even with false, nodes use child processes after a worker or a child
-  // process has died, for the duplicate runs of slow tasks (`second_copies`), if `votes` is above
-  // 1, and with a `time_limit`.
-  bool isolate = true;
   // If true, an idle worker starts a duplicate run of a task that takes much longer than the
   // others.
   bool second_copies = true;

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Blob: names immutable bytes that the cluster stores. SharedBytes: bytes in this process's memory.
 //
 // Both are values: copies are cheap, and may be used on any thread. blobs.h stores and reads blobs.

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Blobs: stores immutable bytes in the cluster, and reads them from anywhere.
 //
 //   troupe::Blobs blobs(client);          // In an actor: troupe::Blobs blobs(context());

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Files: gives names to data of any size that the cluster keeps on its disks.
 //
 //   troupe::Files files(client);

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // MapFile: reads data by its path, for example from a mount of NFS, Lustre, GlusterFS or HDFS.
 //
 // Threads: any. The function blocks, so call it in a rank, in a task, or through Offload(). It

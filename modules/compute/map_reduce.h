@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // MapReduce: counts, groups or sorts large data on all nodes, and survives the death of a node.
 //
 //   troupe::MapReduce<WordCount> job(me.client(), "count-words");
@@ -65,9 +67,6 @@ struct MapReduceOptions {
   absl::Duration task_time_limit = absl::InfiniteDuration();  // See BagOptions::time_limit.
   // The nodes erase each blob of the job, also of its output, if nobody has read it for this long.
   absl::Duration keep_unread = absl::Hours(24);
-  // If true, the tasks run in child processes, so that a crash in Map() or Reduce() kills no node.
-  // False saves two copies of the pairs. See BagOptions::isolate.
-  bool isolate = true;
   // Called when tasks have ended. May differ when Run() is called again.
   std::function<void(const MapReduceProgress&)> on_progress = nullptr;
 };

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // FoldingJob and GroupingJob: the base classes for the functions of a MapReduce job (map_reduce.h).
 //
 //   struct Initials final : troupe::FoldingJob<char, uint64_t> {

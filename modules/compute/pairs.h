@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Pairs: the keys and values that a MapReduce job (map_reduce.h) has stored in a blob.
 //
 //   for (auto [word, count] : pairs) std::cout << word << " " << count << "\n";

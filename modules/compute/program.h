@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Program: a node that also stores blobs, and runs the ranks of teams and the tasks of bags.
 //
 //   int main(int argc, char** argv) {

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // TaskFunction: the function that runs one task of a bag (bag.h). TaskContext: what it may use.
 //
 //   uint64_t CountPrimes(Range range) { ... }

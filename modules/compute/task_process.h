@@ -1,7 +1,9 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // TaskProcess: runs tasks in another process, so that a task that crashes cannot end its worker.
 //
 // Program::Run() uses child processes. A worker without TaskWorkerOptions::start_process, such as a
-// node in the simulator, runs such tasks on its own threads, and logs a warning.
+// node in the simulator, runs the tasks on its own threads.
 //
 // Threads: each task thread makes its own TaskProcess when it needs one, and destroys it after a
 // minute without tasks.

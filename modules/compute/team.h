@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Team: starts the ranks of a parallel program in the cluster, and waits for their results.
 //
 //   troupe::Team team(client, "plate-7");
@@ -25,6 +27,7 @@ class Client;
 
 inline constexpr int kRanksMax = 1024;
 inline constexpr size_t kRankResultBytesMax = 4096;
+inline constexpr int kStoppedExitCode = 143;  // As after SIGTERM.
 
 // One machine, and how many ranks it has room for.
 struct TeamSlots {
@@ -45,20 +48,31 @@ struct TeamOptions {
   // The team fails if it has to start again more often than this without progress: a saved step, or
   // a run of over a minute that was longer than all earlier ones together.
   int restarts_max = 32;
+  // If false, a team that has never asked for a saved step fails instead of starting again. That
+  // suits a program that would write its output twice.
+  bool restart_without_checkpoints = true;
   // On how many nodes the data of a saved step is stored: 2 or 3. With 3 replicas and five nodes,
-  // the team survives two deaths at once.
-  int replicas = 2;
+  // the team survives two deaths at once. 0 means 3 if the cluster has five nodes, and else 2.
+  int replicas = 0;
   // The ranks of a node that is gone go to the machines with the fewest ranks per slot. When there
   // is room again, they leave an overfull machine after the next saved step. A node that is not
   // listed gets ranks only if no listed node is up. If empty, all nodes count alike, and ranks
   // leave only nodes that are gone.
   std::vector<TeamSlots> slots = {};
-  // If not empty, saved steps are also written to this directory, and a new team goes on from the
-  // newest step in it. That team must have the same function, arguments and number of ranks. A team
-  // that finishes with exit code 0 removes its steps. The ranks never wait for the disk: a slow one
-  // skips steps. It needs room for three. All nodes must see the directory, within their
+  // If not empty, saved steps are also written to this directory, where they outlive the cluster. A
+  // team that finishes with exit code 0 removes its steps. The ranks never wait for the disk: a
+  // slow one skips steps. It needs room for three. All nodes must see the directory, within their
   // shared-dirs.
   std::string save_dir = "";
+  // If true, the team goes on from the newest step that an earlier run has left in save_dir. That
+  // run must have had the same function, arguments, number of ranks and `build`. If false, such
+  // steps fail the team, so that neither they nor their results are used by mistake.
+  bool resume = false;
+  // Any number that changes with the program's code. `troupe run` passes a hash of the executable.
+  uint64_t build = 0;
+  // Teams with the same number are attempts at one run, and so share its steps without `resume`.
+  // With 0, the team is a run of its own.
+  uint64_t run = 0;
 };
 
 struct TeamStatus {
@@ -76,6 +90,7 @@ struct TeamStatus {
   std::string warning;  // The newest trouble that has not stopped the team, such as a full disk.
   // If failed: that of the rank at fault, or else 1. If finished: the highest of all ranks.
   int exit_code = 0;
+  bool uses_checkpoints = false;  // True once a rank has asked for its saved step.
 };
 
 class Team {
@@ -92,6 +107,9 @@ class Team {
   Task<TeamStatus> Wait() const;
   // Stops the ranks. The team then counts as failed. Does nothing if the team is not running.
   Task<void> Cancel() const;
+  // Asks the ranks to save (MPIX_Should_save() of mpi.h), and returns. When the next saved step is
+  // in save_dir, the team stops, and counts as failed with kStoppedExitCode.
+  Task<void> StopAfterNextStep() const;
 
  private:
   Client* client_;

@@ -1,3 +1,5 @@
+// Preview: the module compute may change its API and formats within 1.x.
+//
 // Volunteer: runs tasks of a cluster's bags without being one of its nodes.
 //
 //   troupe::Volunteer ann(machine, {.nodes = {"grid.example:7100"}, .name = "ann"},
@@ -23,7 +25,7 @@ class Volunteer {
  public:
   // `client.name` is the name of the volunteer: 1 to 64 letters, digits and `.-_@`. Volunteers with
   // the same name have only one vote together. Throws FAILED if the name or an address is wrong.
-  // Without `options.start_process`, all tasks run in this process, despite BagOptions::isolate.
+  // Without `options.start_process`, all tasks run in this process.
   Volunteer(Machine& machine, ClientOptions client, TaskFunctions functions,
             TaskWorkerOptions options = {});
   ~Volunteer() noexcept(false);

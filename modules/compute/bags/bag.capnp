@@ -46,10 +46,9 @@ struct BagSettings {  # See BagOptions.
   workers @2 :UInt8;
   votes @3 :Int32;
   tries @4 :Int32;
-  isolate @5 :Bool;
-  secondCopies @6 :Bool;
-  volunteerSilenceNanos @7 :Int64;
-  timeLimitNanos @8 :Int64 = 0x7fffffffffffffff;  # The default means no limit.
+  secondCopies @5 :Bool;
+  volunteerSilenceNanos @6 :Int64;
+  timeLimitNanos @7 :Int64 = 0x7fffffffffffffff;  # The default means no limit.
 }
 
 struct BagEnd {  # See TaskEnd.
@@ -100,14 +99,12 @@ struct BagOrders $Troupe.reader {  # See WorkerOrders (bag_messages.h).
   common @3 :Data;
   tasks @4 :List(Given);
   dropped @5 :List(UInt64);
-  isolateAll @6 :Bool;
-  askAgainMillis @7 :UInt32;
-  timeLimitNanos @8 :Int64;  # As in BagSettings.
+  askAgainMillis @6 :UInt32;
+  timeLimitNanos @7 :Int64;  # As in BagSettings.
   struct Given {
     ticket @0 :UInt64;
     number @1 :UInt64;
     input @2 :Data;
-    isolate @3 :Bool;
   }
 }
 
@@ -117,20 +114,17 @@ struct TaskBagState {
   id @0 :UInt64;
   tasks @1 :UInt64;
   ended @2 :UInt64;
-  suspects @3 :UInt64;
-  counter @4 :UInt64;
-  typicalNanos @5 :Int64;
-  crashed @6 :Bool;
-  listed @7 :Bool;
+  counter @3 :UInt64;
+  typicalNanos @4 :Int64;
+  listed @5 :Bool;
 }
 
 struct BagTask {
   input @0 :Data;
   runs @1 :List(Run);
   error @2 :Data;
-  suspect @3 :Bool;
-  queued @4 :UInt64;
-  end @5 :BagEnd;
+  queued @3 :UInt64;
+  end @4 :BagEnd;
   struct Run {
     worker @0 :Data;
     volunteer @1 :Bool;
@@ -149,7 +143,6 @@ struct BagWorkerRecord {
     ticket @0 :UInt64;
     number @1 :UInt64;
     inputBytes @2 :UInt32;
-    isolate @3 :Bool;
   }
 }
 

@@ -177,7 +177,7 @@ WorkerOrders BagBook::OnReport(absl::Time now, WorkerReport report) {
   }
   if (IsSetAside(worker.id)) orders.refusal = "this volunteer has lost votes, and is set aside";
   if (report.leaving || !orders.refusal.empty()) {
-    Dismiss(worker, Parting::kLeft);
+    Dismiss(worker);
   } else {
     GiveOrders(now, worker, report, orders);
   }
@@ -215,7 +215,7 @@ BagBook::Worker& BagBook::Admit(absl::Time now, const WorkerReport& report) {
   if (Worker* known = leases_.Find(report.worker, report.session)) {
     known->heard = now;
     if (known->session == report.session) return *known;
-    Dismiss(*known, Parting::kDied);  // The node is back before the notice of its death.
+    Dismiss(*known);  // The node is back before the notice of its death.
   }
   if (!report.worker.volunteer) {
     effects_.watch_nodes.push_back(report.worker.name);
@@ -225,7 +225,7 @@ BagBook::Worker& BagBook::Admit(absl::Time now, const WorkerReport& report) {
 }
 
 void BagBook::OnNodeGone(const std::string& node) {
-  if (Worker* worker = leases_.Find({node}, 0)) Dismiss(*worker, Parting::kDied);
+  if (Worker* worker = leases_.Find({node}, 0)) Dismiss(*worker);
   EndTurn();
 }
 
@@ -236,20 +236,16 @@ bool BagBook::DismissSilent(absl::Time now) {
     Worker& worker = next++->second;
     if (!worker.id.volunteer || now - worker.heard < options_.volunteer_silence) continue;
     bytes += PageBytesOfDismissal(worker.input_bytes, worker.leases.size());
-    Dismiss(worker, Parting::kDied);
+    Dismiss(worker);
   }
   EndTurn();
   return bytes < kDismissBytesPerTurn;
 }
 
-void BagBook::Dismiss(Worker& worker, Parting parting) {
+void BagBook::Dismiss(Worker& worker) {
   while (!worker.leases.empty()) {
     const uint64_t number = leases_.GiveUp(worker.leases.begin()->first).number;
     TaskRecord record = OpenTask(number);
-    if (parting == Parting::kDied && !std::exchange(record.suspect, true)) {
-      ++head_.suspects;
-      effects_.call_nodes = true;  // Busy nodes, too, must learn that they have to isolate tasks.
-    }
     Store(number, record);
   }
   if (ScansAgain(worker.id)) ++scan_;  // Tasks may have waited for this worker.
@@ -270,7 +266,6 @@ void BagBook::TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished
   const bool unable_node = outcome.kind == Kind::kUnable && !worker.id.volunteer;
   if (!has_run && !unable_node) return Store(held.number, record);
   if (outcome.bytes.size() > kTaskBytesMax) outcome = {Kind::kThrew, "the result is too large"};
-  if (outcome.kind == Kind::kCrashed) head_.crashed = true;
   if (outcome.kind == Kind::kResult) {
     const absl::Duration took = std::max(now - held.since, absl::Nanoseconds(1));
     head_.typical += head_.typical == absl::ZeroDuration() ? took : (took - head_.typical) / 8;
@@ -288,7 +283,6 @@ void BagBook::EndTask(uint64_t number, const TaskRecord& record, TaskEnd end) {
   }
   leases_.ForgetGiveUps(number);
   if (record.queued != 0) tables_.again.Erase(record.queued);
-  head_.suspects -= record.suspect;
   ++head_.ended;
   ended_now_.push_back(number);
   if (end.failed) {
@@ -412,9 +406,8 @@ void BagBook::GiveOrders(absl::Time now, Worker& worker, const WorkerReport& rep
   }
   for (const auto& [ticket, lease] : worker.leases) {
     if (held.contains(ticket)) continue;
-    orders.tasks.push_back({ticket, lease.number, OpenTask(lease.number).input, lease.isolate});
+    orders.tasks.push_back({ticket, lease.number, OpenTask(lease.number).input});
   }
-  orders.isolate_all = IsolatesAll(worker.id);
   orders.ask_again = worker.id.volunteer
                          ? std::min(kVolunteerReportsEvery, options_.volunteer_silence / 4)
                          : kNodeReportsEvery;
@@ -458,7 +451,7 @@ void BagBook::GiveAgain(Handout& out) {
       EndTask(number, record, *std::move(end));
       if (!out.End(record)) return out.AskAgainIn(absl::ZeroDuration());
     } else if (MayRun(out, number, record)) {
-      Give(out, number, record, record.suspect);
+      Give(out, number, record);
       // Store() updates the task's entry in the retry queue. Skip that while the task needs more
       // runs than are under way, so that it keeps its place in the queue.
       if (RunsNeeded(record, options_) <= leases_.TicketsOf(number).size()) Store(number, record);
@@ -478,15 +471,14 @@ void BagBook::GiveFresh(Handout& out) {
     tables_.fresh.Erase(last);
     for (; number <= last && out.wants(); ++number) {
       TaskRecord record = OpenTask(number);
-      Give(out, number, record, false);
+      Give(out, number, record);
       if (options_.votes > 1) Store(number, record);
     }
     if (number <= last) tables_.fresh.Put(last, number);
   }
 }
 
-// Gives the worker duplicate runs of tasks that take long at other workers. A node runs such a
-// duplicate in a child process, so that a task that crashes cannot kill a second node.
+// Gives the worker duplicate runs of tasks that take long at other workers.
 void BagBook::GiveCopies(Handout& out) {
   const absl::Duration age_min =
       has_volunteers() ? StragglerAgeAtVolunteer(head_.typical) : StragglerAgeAtNode(head_.typical);
@@ -498,7 +490,7 @@ void BagBook::GiveCopies(Handout& out) {
     if (age < age_min) return out.AskAgainIn(age_min - age);
     const TaskRecord record = OpenTask(number);
     if (const absl::Duration due = CopyAge(out.worker.id, number, record); age >= due) {
-      Give(out, number, record, record.suspect || !out.worker.id.volunteer);
+      Give(out, number, record);
     } else {
       out.AskAgainIn(due - age);
       if (!out.Skip(record)) return;
@@ -522,10 +514,10 @@ absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
   return std::max(age, OtherWorkersAwaited());
 }
 
-void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate) {
-  const uint64_t ticket = leases_.Grant(
-      out.now, out.worker, {number, static_cast<uint32_t>(record.input.size()), isolate});
-  out.orders.tasks.push_back({ticket, number, record.input, isolate});
+void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record) {
+  const uint64_t ticket =
+      leases_.Grant(out.now, out.worker, {number, static_cast<uint32_t>(record.input.size())});
+  out.orders.tasks.push_back({ticket, number, record.input});
 }
 
 // Returns true if the worker may run this task from the queue BagTables::again.
@@ -538,16 +530,6 @@ bool BagBook::MayRun(const Handout& out, uint64_t number, const TaskRecord& reco
   // renewed whenever a volunteer gives the task up. So check the task's age too.
   return record.queued <= overdue_ || leases_.AgeOf(out.now, number) >= OtherWorkersAwaited() ||
          WhoHasTried(record) != TriedBy::kNotAll;
-}
-
-// Returns true if the worker must run all tasks in child processes. A node must do so if results
-// are voted on, because several nodes then run the same task at once. It must also do so while any
-// task is suspected of having killed a worker. These two rules do not apply to volunteers, because
-// their deaths do not harm the cluster.
-bool BagBook::IsolatesAll(const WorkerId& id) const {
-  if (options_.isolate || head_.crashed) return true;
-  if (options_.time_limit != absl::InfiniteDuration()) return true;  // A thread cannot be killed.
-  return !id.volunteer && (options_.votes > 1 || head_.suspects > 0);
 }
 
 }  // namespace troupe

@@ -3,11 +3,8 @@
 // Does no I/O and reads no clock. Each function that changes the tables is one turn of the actor.
 // No input makes a function throw.
 //
-// Tasks that kill their worker: a node runs a task in its own process only while the bag needs no
-// isolation (see IsolatesAll()), and only if no other worker runs the task at the same time. So one
-// task can kill at most one node. The death of a worker never counts against a task. It only makes
-// the worker's tasks suspects, which run in child processes. There, a crash shows which task is to
-// blame.
+// Tasks run in child processes, where a crash shows which task is to blame. The death of a worker
+// never counts against a task.
 //
 // Tasks that fail: the error may be that of one worker, such as a missing mount. So a worker gets
 // the task again only when all workers have tried it, or when it has waited very long for them.
@@ -70,12 +67,11 @@ class BagBook {
 
  private:
   using Worker = LeaseList::Worker;
-  enum class Parting : uint8_t { kLeft, kDied };
 
   // ---- Workers and their results
   std::string WhyRefused(const WorkerReport& report);
   Worker& Admit(absl::Time now, const WorkerReport& report);
-  void Dismiss(Worker& worker, Parting parting);
+  void Dismiss(Worker& worker);
   void TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished finished);
   void EndTask(uint64_t number, const TaskRecord& record, TaskEnd end);
   void TakeFromFresh(uint64_t number);
@@ -93,13 +89,12 @@ class BagBook {
   void GiveAgain(Handout& out);
   void GiveFresh(Handout& out);
   void GiveCopies(Handout& out);
-  void Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate);
+  void Give(Handout& out, uint64_t number, const TaskRecord& record);
   bool MayRun(const Handout& out, uint64_t number, const TaskRecord& record) const;
   // Returns how old a running task must be before this worker may start a duplicate run of it. The
   // result is infinite if the worker must not start one.
   absl::Duration CopyAge(const WorkerId& id, uint64_t number, const TaskRecord& record) const;
   absl::Duration OtherWorkersAwaited() const;
-  bool IsolatesAll(const WorkerId& id) const;
   // Returns true if the worker must look again at queued tasks that it has skipped, because it may
   // later be able to run or end them.
   bool ScansAgain(const WorkerId& id) const { return options_.votes == 1 || !id.volunteer; }

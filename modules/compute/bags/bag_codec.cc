@@ -108,11 +108,9 @@ void ToWire(const WorkerOrders& orders, compute::BagOrders::Builder out) {
   for (unsigned i = 0; const auto& task : orders.tasks) {
     tasks[i].setTicket(task.ticket);
     tasks[i].setNumber(task.number);
-    tasks[i].setInput(DataOfView(task.input));
-    tasks[i++].setIsolate(task.isolate);
+    tasks[i++].setInput(DataOfView(task.input));
   }
   out.setDropped(kj::arrayPtr(orders.dropped.data(), orders.dropped.size()));
-  out.setIsolateAll(orders.isolate_all);
   out.setAskAgainMillis(
       absl::ToInt64Milliseconds(absl::Ceil(orders.ask_again, absl::Milliseconds(1))));
 }
@@ -125,11 +123,9 @@ WorkerOrders FromWire(compute::BagOrders::Reader in) {
   orders.common = CopyOfData(in.getCommon());
   orders.time_limit = ReadTimeLimit(in.getTimeLimitNanos());
   for (auto task : in.getTasks()) {
-    orders.tasks.push_back(
-        {task.getTicket(), task.getNumber(), CopyOfData(task.getInput()), task.getIsolate()});
+    orders.tasks.push_back({task.getTicket(), task.getNumber(), CopyOfData(task.getInput())});
   }
   for (const uint64_t ticket : in.getDropped()) orders.dropped.push_back(ticket);
-  orders.isolate_all = in.getIsolateAll();
   orders.ask_again = absl::Milliseconds(in.getAskAgainMillis());
   return orders;
 }
@@ -165,17 +161,18 @@ void ToWire(const BagHead& head, compute::TaskBagState::Builder out) {
   out.setId(head.id);
   out.setTasks(head.tasks);
   out.setEnded(head.ended);
-  out.setSuspects(head.suspects);
   out.setCounter(head.counter);
   out.setTypicalNanos(absl::ToInt64Nanoseconds(head.typical));
-  out.setCrashed(head.crashed);
   out.setListed(head.listed);
 }
 
 BagHead FromWire(compute::TaskBagState::Reader in) {
-  return {in.getId(),       in.getTasks(),   in.getEnded(),
-          in.getSuspects(), in.getCounter(), absl::Nanoseconds(in.getTypicalNanos()),
-          in.getCrashed(),  in.getListed()};
+  return {in.getId(),
+          in.getTasks(),
+          in.getEnded(),
+          in.getCounter(),
+          absl::Nanoseconds(in.getTypicalNanos()),
+          in.getListed()};
 }
 
 std::string PackValue(const BagOptions& options) {
@@ -185,7 +182,6 @@ std::string PackValue(const BagOptions& options) {
     out.setWorkers(static_cast<uint8_t>(options.workers));
     out.setVotes(options.votes);
     out.setTries(options.tries);
-    out.setIsolate(options.isolate);
     out.setSecondCopies(options.second_copies);
     out.setVolunteerSilenceNanos(absl::ToInt64Nanoseconds(options.volunteer_silence));
     out.setTimeLimitNanos(absl::ToInt64Nanoseconds(options.time_limit));
@@ -199,7 +195,6 @@ void UnpackValue(std::string_view bytes, BagOptions& out) {
            static_cast<BagOptions::Workers>(in.getWorkers()),
            in.getVotes(),
            in.getTries(),
-           in.getIsolate(),
            in.getSecondCopies(),
            absl::Nanoseconds(in.getVolunteerSilenceNanos()),
            ReadTimeLimit(in.getTimeLimitNanos())};
@@ -207,7 +202,7 @@ void UnpackValue(std::string_view bytes, BagOptions& out) {
 }
 
 std::string PackValue(const TaskRecord& record) {
-  if (!record.end && record.runs.empty() && !record.suspect && record.queued == 0) {
+  if (!record.end && record.runs.empty() && record.queued == 0) {
     return kOnlyInput + record.input;
   }
   return PackStruct<compute::BagTask>([&](compute::BagTask::Builder out) {
@@ -221,7 +216,6 @@ std::string PackValue(const TaskRecord& record) {
       runs[i++].setDigest(DataOfView(run.digest));
     }
     out.setError(DataOfView(record.error));
-    out.setSuspect(record.suspect);
     out.setQueued(record.queued);
   });
 }
@@ -232,8 +226,7 @@ void UnpackValue(std::string_view bytes, TaskRecord& out) {
     return;
   }
   UnpackStruct<compute::BagTask>(bytes, [&](compute::BagTask::Reader in) {
-    out = {
-        CopyOfData(in.getInput()), {}, CopyOfData(in.getError()), in.getSuspect(), in.getQueued()};
+    out = {CopyOfData(in.getInput()), {}, CopyOfData(in.getError()), in.getQueued()};
     for (auto run : in.getRuns()) {
       out.runs.push_back({{CopyOfData(run.getWorker()), run.getVolunteer()},
                           static_cast<RunOutcome::Kind>(run.getKind()),
@@ -253,8 +246,7 @@ std::string PackValue(const WorkerRecord& record) {
     for (unsigned i = 0; const auto& [ticket, lease] : record.leases) {
       leases[i].setTicket(ticket);
       leases[i].setNumber(lease.number);
-      leases[i].setInputBytes(lease.input_bytes);
-      leases[i++].setIsolate(lease.isolate);
+      leases[i++].setInputBytes(lease.input_bytes);
     }
   });
 }
@@ -263,7 +255,7 @@ void UnpackValue(std::string_view bytes, WorkerRecord& out) {
   UnpackStruct<compute::BagWorkerRecord>(bytes, [&](compute::BagWorkerRecord::Reader in) {
     out = {{CopyOfData(in.getName()), in.getVolunteer()}, in.getSession(), in.getCursor()};
     for (auto one : in.getLeases()) {
-      out.leases[one.getTicket()] = {one.getNumber(), one.getInputBytes(), one.getIsolate()};
+      out.leases[one.getTicket()] = {one.getNumber(), one.getInputBytes()};
     }
   });
 }

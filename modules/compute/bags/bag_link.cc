@@ -147,7 +147,6 @@ void BagLink::Obey(const WorkerReport& report, WorkerOrders orders) {
   if (orders.tasks.size() < report.more) bag_has_more_ = false;
   if (orders.tasks.size() >= std::max<size_t>(report.more, 1)) bag_has_more_ = true;
   report_at_ = Now() + orders.ask_again;
-  shared_->isolate_all = orders.isolate_all;
   Drop(orders.dropped);
   Accept(std::move(orders.tasks));
 }
@@ -167,7 +166,6 @@ void BagLink::Accept(std::vector<WorkerOrders::Given> tasks) {
     task->ticket = given.ticket;
     task->number = given.number;
     task->input = std::move(given.input);
-    task->isolate = given.isolate;
     task->arrived = now;
     if (open_.emplace(given.ticket, task).second) accepted.push_back(std::move(task));
   }

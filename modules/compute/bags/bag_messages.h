@@ -55,7 +55,6 @@ struct WorkerOrders {
     uint64_t ticket;
     uint64_t number;
     std::string input;
-    bool isolate;  // The task must run in a TaskProcess.
   };
   std::string refusal;  // If not empty, the worker must drop all tasks of this bag.
   // The id of the bag. If the worker's report had another id, the bag has ignored the report. It
@@ -67,7 +66,6 @@ struct WorkerOrders {
 
   std::vector<Given> tasks;
   std::vector<uint64_t> dropped;  // Held tickets whose results the bag does not want any more.
-  bool isolate_all = false;       // Also applies to held tasks that have not started yet.
   absl::Duration ask_again;       // The worker must report again after this time at the latest.
 };
 

@@ -21,19 +21,16 @@ struct BagHead {
   uint64_t id = 0;  // 0 if the bag is not open.
   uint64_t tasks = 0;
   uint64_t ended = 0;
-  uint64_t suspects = 0;  // Suspect tasks that have not ended.
-  uint64_t counter = 0;   // The newest ticket or key of a table.
+  uint64_t counter = 0;  // The newest ticket or key of a table.
   // A moving average of the time from handing a task to a worker until its result arrives. Zero
   // before the first result.
   absl::Duration typical;
-  bool crashed = false;  // A task of this bag has crashed a process.
-  bool listed = false;   // The bag is on the list of jobs (jobs.h).
+  bool listed = false;  // The bag is on the list of jobs (jobs.h).
 };
 
 struct TaskLease {
   uint64_t number;
   uint32_t input_bytes;
-  bool isolate;
 };
 
 struct WorkerRecord {

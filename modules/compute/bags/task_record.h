@@ -28,7 +28,6 @@ struct TaskRecord {
   std::string input = "";
   std::vector<PastRun> runs = {};
   std::string error = "";  // Of the last run that threw or crashed.
-  bool suspect = false;    // A worker has died while it held this task.
   uint64_t queued = 0;     // The task's key in BagTables::again, or 0.
   // The final outcome of the task. Once it is set, all other fields are empty.
   std::optional<TaskEnd> end = std::nullopt;

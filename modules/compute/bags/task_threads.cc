@@ -73,7 +73,6 @@ struct TaskThreads::Shared {
 
   TaskThreadsOptions options;
   std::function<void(HeldTasks)> on_done;  // Only the Host's loop uses it.
-  std::atomic<bool> warned_of_no_isolation = false;
 
   std::mutex mutex;  // Guards the rest.
   Host* host;        // Null once the TaskThreads object is gone.
@@ -180,13 +179,7 @@ class TaskThreads::Runner final : public TaskContext {
   RunOutcome RunHeldTask() {
     const TaskThreadsOptions& options = shared_->options;
     const std::string& function = task_->shared->function;
-    const bool isolate = task_->isolate || task_->shared->isolate_all;
-    if (isolate && options.how.start_process != nullptr) return RunInProcess(function);
-    if (isolate && !shared_->warned_of_no_isolation.exchange(true)) {
-      thread_.host().log().Warning(
-          "tasks run without child processes, so a task that crashes kills this worker",
-          {{"bag", bag()}, {"reason", "TaskWorkerOptions::start_process is not set"}});
-    }
+    if (options.how.start_process != nullptr) return RunInProcess(function);
     return RunTask(*options.functions, function, *this, task_->input);
   }
 

@@ -28,7 +28,6 @@ struct SharedByTasks {
   std::string function;
   std::string common;
   absl::Duration time_limit;
-  std::atomic<bool> isolate_all = false;
 };
 
 // One task at this worker.
@@ -37,7 +36,6 @@ struct HeldTask {
   uint64_t ticket = 0;
   uint64_t number = 0;
   std::string input;
-  bool isolate = false;
   absl::Time arrived;
   absl::Time started_at;  // Valid once `started` is true.
   std::atomic<bool> started = false;

@@ -237,7 +237,6 @@ Task<MapReduceResult> RunMapReduce(Client& client, std::string name, JobShape sh
   auto opening = bag.Open({.function = options.function.empty() ? name : options.function,
                            .common = ToBytes(settings) + options.argument,
                            .tries = map_reduce::kJobTaskTries,
-                           .isolate = options.isolate,
                            .time_limit = options.task_time_limit});
   co_await opening;
 

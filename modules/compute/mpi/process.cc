@@ -1,51 +1,16 @@
-// The functions of mpi.h that concern the whole process: its start and end, and its saved steps.
+// The functions of mpi.h that concern the whole process, such as its start and end.
 #include <cstdio>
 #include <cstdlib>
-#include <map>
 
+#include "troupe/compute/mpi/checkpoint_calls.h"
 #include "troupe/compute/mpi/request.h"
-#include "troupe/compute/ranks/checkpoints.h"
 #include "troupe/compute/ranks/flush_output.h"
-#include "troupe/compute/ranks/pieces.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe::mpi {
 namespace {
 
 std::thread::id main_thread;
-Checkpoints* checkpoints = nullptr;
-auto& protected_memory = *new std::map<int, MutableBytes>;
-size_t ids_at_restore = SIZE_MAX;
-
-// The first piece of a saved step has the ids of the others. Returns the size for each id.
-const std::map<int, size_t>& SavedSizes() {
-  static auto& sizes = *new std::map<int, size_t>;
-  if (!sizes.empty()) return sizes;
-  host->LoadPart([](ConstBytes part) {
-    const std::vector<ConstBytes> pieces = SplitPieces(part);
-    if (pieces.empty() || pieces[0].size() != (pieces.size() - 1) * sizeof(int)) {
-      throw RankError("the saved step was not written by MPIX_Save()");
-    }
-    const int* id = reinterpret_cast<const int*>(pieces[0].data());
-    for (size_t i = 1; i < pieces.size(); ++i) sizes[*id++] = pieces[i].size();
-  });
-  return sizes;
-}
-
-size_t SavedSize(int id) {
-  if (SavedSizes().contains(id)) return SavedSizes().at(id);
-  Refuse(MPI_ERR_ARG, "found no memory with the id ", id, " in the saved step");
-}
-
-// Fills `ids`, and returns them and the protected memory as the pieces of a step.
-template <typename Piece>
-std::vector<Piece> PiecesOfStep(std::vector<int>& ids) {
-  for (const auto& [id, memory] : protected_memory) ids.push_back(id);
-  std::vector<Piece> pieces;
-  pieces.emplace_back(ids);
-  for (auto& [id, memory] : protected_memory) pieces.emplace_back(memory);
-  return pieces;
-}
 
 // For the functions that also work before MPI_Init().
 int Answer(int* result, int value) {
@@ -53,19 +18,35 @@ int Answer(int* result, int value) {
   return result ? MPI_SUCCESS : MPI_ERR_ARG;
 }
 
+void Initialize(Checkpoints& steps) {
+  messenger->on_progress = AdvanceBackground;
+  PredefineTypes();
+  PredefineCommunicators();
+  main_thread = std::this_thread::get_id();
+  StartCheckpoints(steps);
+}
+
 }  // namespace
 
 extern "C" {
+
+void MPIX_Adopt_rank(const char* version, ProcessHost* their_host, Messenger* their_messenger,
+                     Checkpoints* steps) try {
+  if (std::string_view(version) != kVersion)
+    throw RankError("its MPI is of another version of troupe");
+  host = their_host;
+  messenger = their_messenger;
+  thread_level = MPI_THREAD_SERIALIZED;
+  Initialize(*steps);
+} catch (...) {
+  HandleError("MPI_Init", MPI_COMM_WORLD);
+}
 
 int MPI_Init_thread(int*, char***, int required, int* provided) try {
   if (host) Refuse(MPI_ERR_OTHER, "may be called only once");
   host = ProcessHost::Join().release();
   messenger = new Messenger(*host);
-  messenger->on_progress = AdvanceBackground;
-  checkpoints = new Checkpoints(*host, *messenger);
-  PredefineTypes();
-  PredefineCommunicators();
-  main_thread = std::this_thread::get_id();
+  Initialize(*new Checkpoints(*host, *messenger));
   // Some programs write 3, the value of MPI_THREAD_MULTIPLE before the standard ABI.
   return Answer(provided, thread_level = required == 3 ? MPI_THREAD_MULTIPLE : required);
 } catch (...) {
@@ -125,45 +106,6 @@ int MPI_Free_mem(void* memory) {
   Handle prefix##_f2c(int number) { return prefix##_fromint(number); }
 TROUPE_MPI_HANDLES(CONVERSIONS, MPI)
 TROUPE_MPI_HANDLES(CONVERSIONS, PMPI)
-
-int MPIX_Protect(int id, void* memory, size_t bytes) {
-  return Call([&] {
-    protected_memory[id] = {bytes > 0 ? &At(static_cast<std::byte*>(memory)) : nullptr, bytes};
-  });
-}
-int MPIX_Save(int64_t step) {
-  return Call([&] {
-    if (step < 0) Refuse(MPI_ERR_ARG, "got the step ", step, ", but it must not be negative");
-    if (protected_memory.size() > ids_at_restore) {
-      ids_at_restore = SIZE_MAX;
-      host->Report(RankReport::kWarning,
-                   "a restart will fail, unless it protects each id before MPIX_Restore()");
-    }
-    FinishBackground();
-    std::vector<int> ids;
-    checkpoints->Save(step, PiecesOfStep<Input>(ids));
-  });
-}
-int MPIX_Restore(int64_t* step) {
-  return Call([&] {
-    ids_at_restore = protected_memory.size();
-    if (!host->restored_step) return void(checkpoints->Restore({}));
-    for (const auto& [id, size] : SavedSizes()) {
-      if (const size_t room = protected_memory[id].size(); room != size) {
-        Refuse(MPI_ERR_ARG, "needs MPIX_Protect() of ", size, " bytes with the id ", id,
-               ", but has ", room, ": ask MPIX_Saved_size() first");
-      }
-    }
-    for (const auto& [id, memory] : protected_memory) SavedSize(id);
-    std::vector<int> ids;
-    At(step) = *checkpoints->Restore(PiecesOfStep<RestoreTarget>(ids));
-  });
-}
-int MPIX_Saved_size(int id, size_t* bytes) {
-  return Call([&] {
-    if (host->restored_step) At(bytes) = SavedSize(id);
-  });
-}
 
 }  // extern "C"
 }  // namespace troupe::mpi

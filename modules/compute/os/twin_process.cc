@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
@@ -103,6 +104,12 @@ absl::StatusOr<std::unique_ptr<TwinProcess>> TwinProcess::Start() {
   auto child = ChildProcess::Start({kOwnProgram, OwnArguments(), kTwinVariable, SOCK_STREAM});
   if (!child.ok()) return child.status();
   return std::make_unique<TwinProcess>(*std::move(child));
+}
+
+std::string TwinProcess::End() {
+  if (!ended()) ::kill(child_->pid(), kTwinExitSignal);
+  for (int ms = 0; ms < kTwinExitLimitMs && !ended(); ++ms) ::usleep(1000);
+  return HowItEnded(child_->End());
 }
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 // BlockingThread, and only in code that the simulator does not run.
 #pragma once
 
+#include <csignal>
 #include <functional>
 #include <initializer_list>
 #include <memory>
@@ -15,6 +16,11 @@
 #include "troupe/runtime/os/child_process.h"
 
 namespace troupe {
+
+// Asks a child to exit normally, so that its static destructors and exit handlers flush their
+// files. It is killed after the limit.
+inline constexpr int kTwinExitSignal = SIGPWR;
+inline constexpr int kTwinExitLimitMs = 5000;
 
 // One end of the connection between the parent and the child.
 class TwinChannel {
@@ -48,11 +54,12 @@ class TwinProcess {
   // Errors: Unavailable if the system cannot start the process.
   static absl::StatusOr<std::unique_ptr<TwinProcess>> Start();
   explicit TwinProcess(std::unique_ptr<ChildProcess> child) : child_(std::move(child)) {}
+  ~TwinProcess() { End(); }
 
   TwinChannel& channel() { return channel_; }
   bool ended() const { return child_->ended(); }
-  // Kills the child if it still runs. Returns how it has ended, such as "got SIGSEGV".
-  std::string End() { return HowItEnded(child_->End()); }
+  // Ends the child if it still runs. Returns how it has ended, such as "got SIGSEGV".
+  std::string End();
 
  private:
   const std::unique_ptr<ChildProcess> child_;

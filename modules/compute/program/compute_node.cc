@@ -59,7 +59,9 @@ class ComputeNode::Services final : public BlobBackend {
   }
   // Blobs come last, because the other services may still store some.
   kj::Promise<void> Drain() {
-    return bags_->Drain().then([this] { return blobs_->Drain(); });
+    return bags_->Drain().then([this] { return teams_->Drain(); }).then([this] {
+      return blobs_->Drain();
+    });
   }
 
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {

@@ -1,9 +1,10 @@
 #include "troupe/compute/program/task_child.h"
 
 #include <malloc.h>
+#include <semaphore.h>
 
 #include <cstdio>
-#include <future>
+#include <cstdlib>
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
@@ -216,7 +217,7 @@ class TaskInChild final : public TaskContext {
       number_ = message->head.number;
       const RunOutcome outcome =
           RunTask(functions, texts_[ChildKind::kFunction], *this, message->bytes);
-      std::cout.flush();  // The parent ends the child by SIGKILL.
+      std::cout.flush();  // The result must not count before the task's output is written.
       FlushOutput();
       if (!pipe_.Send({ChildKind::kOutcome, static_cast<uint64_t>(outcome.kind)}, outcome.bytes)) {
         return;
@@ -228,7 +229,7 @@ class TaskInChild final : public TaskContext {
   uint64_t number() const override { return number_; }
   const std::string& common() const override { return texts_[ChildKind::kCommon]; }
   const std::string& worker() const override { return texts_[ChildKind::kWorker]; }
-  bool stopped() const override { return false; }  // The parent kills the child instead.
+  bool stopped() const override { return false; }  // The parent ends the child instead.
   Blobs& blobs() override { return blobs_; }
   BlockingThread& thread() override { return thread_; }
 
@@ -244,19 +245,23 @@ class TaskInChild final : public TaskContext {
 
 std::unique_ptr<TaskProcess> StartTaskChild() { return std::make_unique<TaskChildProcess>(); }
 
-int ServeAsTaskChild(TwinChannel& parent, const TaskFunctions& functions) {
+void ServeAsTaskChild(TwinChannel& parent, const TaskFunctions& functions) {
   // Each task reuses the buffers of the last one. Fresh pages cost a sort a sixth of its time.
   ::mallopt(M_MMAP_THRESHOLD, 32 << 20);
   ::mallopt(M_TRIM_THRESHOLD, 64 << 20);
   auto machine = UvMachine::Create({.node = "task"});
-  if (!machine.ok()) return 1;
-  std::promise<void> ended;
+  if (!machine.ok()) std::_Exit(1);
+  static sem_t ended;
+  ::sem_init(&ended, 0, 0);
+  std::signal(kTwinExitSignal, [](int) { ::sem_post(&ended); });
   const auto thread = (*machine)->StartThread({"task"}, [&](BlockingThread& self) {
-    KJ_DEFER(ended.set_value());
+    KJ_DEFER(::sem_post(&ended));
     TaskInChild(parent, self).Serve(functions);
   });
-  ended.get_future().wait();
-  return 0;
+  while (::sem_wait(&ended) != 0) continue;
+  // A task whose result nobody needs may still run. Even so, the buffers of earlier tasks must be
+  // written. The rest of main() is only for the node.
+  std::exit(0);
 }
 
 }  // namespace troupe

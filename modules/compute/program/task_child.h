@@ -14,7 +14,7 @@ namespace troupe {
 // For the parent. The child starts with the first task, and again after each crash.
 std::unique_ptr<TaskProcess> StartTaskChild();
 
-// For the child. Runs tasks until the parent closes the channel, and returns the exit code.
-int ServeAsTaskChild(TwinChannel& parent, const TaskFunctions& functions);
+// For the child. Runs tasks until the parent closes the channel or asks it to exit.
+[[noreturn]] void ServeAsTaskChild(TwinChannel& parent, const TaskFunctions& functions);
 
 }  // namespace troupe

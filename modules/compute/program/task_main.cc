@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "troupe/compute/program/task_child.h"
-#include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/compute/volunteer.h"
 #include "troupe/runtime/fail.h"
@@ -126,11 +125,7 @@ absl::Status TakeTaskThreadsFlag(std::vector<char*>& arguments, size_t& threads)
 }  // namespace
 
 std::optional<int> RunOnlyTasks(std::vector<char*>& arguments, Functions& functions) {
-  if (const auto parent = TwinChannel::ToParent()) {
-    const int code = ServeAsTaskChild(*parent, functions.tasks);
-    FlushOutput();
-    std::_Exit(code);  // The rest of main() is only for the node.
-  }
+  if (const auto parent = TwinChannel::ToParent()) ServeAsTaskChild(*parent, functions.tasks);
   if (functions.worker.threads == 0) functions.worker.threads = UsableCores();
   if (functions.worker.start_process == nullptr) functions.worker.start_process = StartTaskChild;
   std::string program = arguments.empty() ? "troupe" : arguments[0];

@@ -18,7 +18,7 @@ void Checkpoints::Save(uint64_t step, std::span<const Input> data) {
         ": save the number of the next step, and begin with the one that Restore() returns"));
   }
   if (messenger_.open_transfers() > 0) {
-    throw RankError(absl::StrCat("a Request is not complete at Save() of step ", step,
+    throw RankError(absl::StrCat("a request is not complete at Save() of step ", step,
                                  ": wait for all requests first"));
   }
   const std::string awaited = absl::StrCat("all ranks to save step ", last_step_.value_or(0));
@@ -46,6 +46,7 @@ std::optional<uint64_t> Checkpoints::Restore(std::span<const RestoreTarget> data
   if (last_step_ != host_.restored_step) {
     throw RankError("Restore() was called after Save(): call it at the start of the function");
   }
+  host_.Report(RankReport::kUsesCheckpoints, "");
   if (!last_step_) return std::nullopt;
   host_.LoadPart([&](ConstBytes part) {
     const std::vector<ConstBytes> pieces = SplitPieces(part);

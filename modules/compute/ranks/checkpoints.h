@@ -15,6 +15,8 @@ class Checkpoints {
   void Save(uint64_t step, std::span<const Input> data);
   std::optional<uint64_t> Restore(std::span<const RestoreTarget> data);
 
+  bool has_named_files = false;  // Only MPIX_Save() can save a step then.
+
  private:
   bool RepeatsRestored(uint64_t step, std::span<const ConstBytes> pieces);
 

@@ -17,6 +17,13 @@
 
 namespace troupe {
 
+// Combines arrays element by element: out[i] = op(first[i], second[i]). `out` may be `first` or
+// `second`.
+struct Reduction {
+  size_t element_bytes;
+  std::function<void(const std::byte* first, const std::byte* second, MutableBytes out)> combine;
+};
+
 struct RankGroup {
   struct Member {
     int32_t rank;      // In the team.

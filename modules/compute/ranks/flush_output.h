@@ -17,12 +17,18 @@ std::FILE* _IO_iter_next(std::FILE* stream);
 
 namespace troupe {
 
-inline void FlushOutput() {
+void ForEachStdioStream(const auto& visit) {
   _IO_list_lock();
   for (std::FILE* stream = _IO_iter_begin(); stream != nullptr; stream = _IO_iter_next(stream)) {
-    if (__fpending(stream) > 0) std::fflush(stream);
+    visit(stream);
   }
   _IO_list_unlock();
+}
+
+inline void FlushOutput() {
+  ForEachStdioStream([](std::FILE* stream) {
+    if (__fpending(stream) > 0) std::fflush(stream);
+  });
 }
 
 }  // namespace troupe

@@ -49,7 +49,7 @@ bool Wants(const Envelope& receive, const auto& frame) {
 void Transfer::Abandon() {
   std::string& error = messenger_->error_;
   if (!error.empty()) return;
-  error = "a Request was destroyed before its transfer was complete: call Wait() first";
+  error = "a transfer was destroyed before it was complete";
   // An exception that unwinds the stack is the real error.
   if (std::uncaught_exceptions() == 0) messenger_->host_.Report(RankReport::kFailed, error);
 }

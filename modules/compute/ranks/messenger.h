@@ -1,5 +1,4 @@
-// Messenger: sends and receives the messages of one rank in one epoch of a team. Rank (rank.h) and
-// mpi.h are its two faces.
+// Messenger: sends and receives the messages of one rank in one epoch of a team, for mpi.h.
 //
 // A small message travels at once, and the receiver buffers it if no receive waits. A large one is
 // only offered, and goes straight into the memory of the receive that takes it. These are the eager

@@ -31,7 +31,7 @@ void VisitFields(Welcome& w, const auto& visit) {
   const auto each = [&](auto&... fields) { (visit(fields), ...); };
   RankPlace& place = w.place;
   each(place.rank, place.restarts, place.machines, place.restored_step, place.wait_limit);
-  each(w.secret, w.encrypts, w.crowded);
+  each(w.secret, w.encrypts, w.crowded, w.run, w.origin);
   each(w.node_boot, w.team, w.function, w.node_address, w.cluster);
   for (auto* list : {&place.nodes, &w.arguments, &w.certificates, &w.shared, &w.not_shared}) {
     size_t size = list->size();

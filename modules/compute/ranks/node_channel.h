@@ -19,7 +19,10 @@ namespace troupe {
 inline constexpr char kRankChannelVariable[] = "TROUPE_RANK_CHANNEL";
 // Names the socket at which a rank gets a new channel, if a wrapper has closed that descriptor.
 inline constexpr char kRankListenerVariable[] = "TROUPE_RANK_LISTENER";
-inline constexpr uint64_t kRankChannelVersion = 2;
+// Under `troupe run`, names a file in which ranks list their journals (mpi/file_journal.h).
+inline constexpr char kJournalListVariable[] = "_TROUPE_JOURNALS";
+inline constexpr char kJournalPrefix[] = ".troupe-";
+inline constexpr uint64_t kRankChannelVersion = 3;
 inline constexpr size_t kNoteTextBytesMax = 4096;  // The rest is cut off.
 
 struct NoteHead {
@@ -39,7 +42,8 @@ struct NoteHead {
     kAnswer,
     kDialed,  // The file is a connection to the rank `number`.
     kAccepted,
-    kSaved,  // All ranks have saved the step `number`.
+    kSaved,     // All ranks have saved the step `number`.
+    kSaveSoon,  // A machine or the whole run will end soon.
   } kind;
   uint64_t number = 0;
   uint64_t balance = 0;
@@ -82,6 +86,8 @@ struct Welcome {
   Secret secret = {};
   bool encrypts = false;
   bool crowded = false;  // The machine has more ranks than cores.
+  uint64_t run = 0;      // See TeamOptions::run.
+  uint64_t origin = 0;   // Differs for each team and epoch.
 
   // Only for a function of a Program.
   uint64_t node_boot = 0;

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 
@@ -200,14 +201,33 @@ void ProcessHost::Report(RankReport report, const std::string& text) {
     std::fprintf(stderr, "troupe: %s: %s\n", NameOf(rank).c_str(), text.c_str());
     return;
   }
+  if (report == RankReport::kUsesCheckpoints && HasNode()) TakeSigtermAsNotice();
   FlushOutput();  // The node may now kill the process.
   SendNote(node_channel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
+}
+
+// A machine that shuts down sends SIGTERM to all its processes, and the rank must live until its
+// next step. A handler of the program stays.
+void ProcessHost::TakeSigtermAsNotice() {
+  static std::atomic<bool>* notice;
+  notice = &has_notice_;
+  struct sigaction action;
+  if (::sigaction(SIGTERM, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
+  action.sa_handler = [](int) { *notice = true; };
+  action.sa_flags = SA_RESTART;
+  ::sigaction(SIGTERM, &action, nullptr);
+}
+
+bool ProcessHost::ShouldSave() {
+  if (HasNode()) ReadNotes();
+  return has_notice_;
 }
 
 void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
   FlushOutput();  // No restart writes the output before this step again.
   if (!HasNode()) return void(saved_step_ = step);
   loaded_ = nullptr;
+  has_notice_ = false;
   const MemoryFile part = MemoryFile::Of(pieces);
   const bool sent = SendNote(node_channel, {NoteHead::kStore, step, balance}, "", part.fd.get());
   CheckSystem(sent ? 0 : -1, "reach its node");
@@ -235,6 +255,8 @@ void ProcessHost::ReadNotes() {
     if (note->head.kind == NoteHead::kAnswer) return void(answer_ = std::move(note->file));
     if (note->head.kind == NoteHead::kSaved) {
       saved_step_ = note->head.number;
+    } else if (note->head.kind == NoteHead::kSaveSoon) {
+      has_notice_ = true;
     } else if (const int other = note->head.number; machines[other] != machines[rank]) {
       const bool dialed = note->head.kind == NoteHead::kDialed;
       auto socket = std::make_unique<RankSocket>(std::move(note->file), welcome_,

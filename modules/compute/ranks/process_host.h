@@ -2,6 +2,7 @@
 // shared memory, and the others through sockets, which its node dials and accepts for it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <map>
 
@@ -9,6 +10,9 @@
 #include "troupe/compute/ranks/shared_memory.h"
 
 namespace troupe {
+
+class Checkpoints;
+class Messenger;
 
 class ProcessHost final : public RankHost {
  public:
@@ -21,6 +25,8 @@ class ProcessHost final : public RankHost {
   // Ends this process and the team. The node adds the rank's name to `why`.
   [[noreturn]] static void Abort(const std::string& why, int exit_code);
   const Welcome& welcome() const { return welcome_; }
+  // Returns true if this process or the team has had notice of its end since the last saved step.
+  bool ShouldSave();
 
   Pipe& PipeTo(int other) override;
   const std::vector<int>& Look() override;
@@ -35,6 +41,7 @@ class ProcessHost final : public RankHost {
  private:
   void ShareMemory();
   void MoveToOwnCore() const;
+  void TakeSigtermAsNotice();
   Pipe& AddPipe(int other);
   MemoryFile Ask(NoteHead question);
   void ReadNotes();
@@ -50,11 +57,20 @@ class ProcessHost final : public RankHost {
   OwnFd answer_;
   std::shared_ptr<const MutableBytes> loaded_;  // A program may ask for sizes before it restores.
   std::optional<uint64_t> saved_step_;
+  std::atomic<bool> has_notice_ = false;
   uint64_t looks_ = 0;
   absl::Time idle_since_;
   int next_sleep_ms_ = 0;  // 0 while the other ranks take this one for awake.
   absl::Time check_at_;
   int troubled_checks_ = 0;
 };
+
+// The MPI library defines this function, if the program links it. The process of a troupe::Program
+// has joined its team already, and so initializes MPI with its own objects. Both sides must be of
+// the same `version` of troupe.
+extern "C" [[gnu::weak, gnu::visibility("default")]] void MPIX_Adopt_rank(const char* version,
+                                                                          ProcessHost* host,
+                                                                          Messenger* messenger,
+                                                                          Checkpoints* checkpoints);
 
 }  // namespace troupe

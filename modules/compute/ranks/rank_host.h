@@ -4,6 +4,7 @@
 // ThreadHost. The folder ranks/ uses neither KJ nor libuv, because MPI programs link it.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -50,11 +51,12 @@ inline constexpr char kStalledPipe[] = "it no longer delivers bytes";
 
 // What a rank tells its node, each with a text.
 enum class RankReport : uint32_t {
-  kFinished,     // The text is the result.
-  kWarning,      // For the log.
-  kBroken,       // A pipe has broken.
-  kInterrupted,  // An error that may be temporary. The team starts again.
-  kFailed,       // An error that ends the team.
+  kFinished,         // The text is the result.
+  kWarning,          // For the log.
+  kBroken,           // A pipe has broken.
+  kInterrupted,      // An error that may be temporary. The team starts again.
+  kFailed,           // An error that ends the team.
+  kUsesCheckpoints,  // The program has asked for its saved step, so it expects restarts.
 };
 
 // The place of a rank in one epoch.

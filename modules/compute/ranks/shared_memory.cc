@@ -101,7 +101,8 @@ class SharedMemory::RingPipe final : public Pipe {
   bool Copy(uint64_t address, MutableBytes into) override {
     if (!can_copy_) {  // In another container, the pid may be that of an unrelated process.
       Welcome::Secret theirs;
-      can_copy_ = CopyFrom(reinterpret_cast<uintptr_t>(seat_.secret), Output(theirs).bytes) &&
+      can_copy_ = CopyFrom(reinterpret_cast<uintptr_t>(seat_.secret),
+                           std::as_writable_bytes(std::span(theirs))) &&
                   theirs == memory_.secret_;
     }
     return *can_copy_ && CopyFrom(address, into);

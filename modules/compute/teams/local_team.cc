@@ -46,8 +46,12 @@ class LocalTeam::Epoch final : public RankEvents {
 
   void OnJoined() override { has_joined = true; }
   void OnAbsent(std::string why) override { team_.news_.absence = std::move(why); }
+  void OnUsesCheckpoints() override {
+    if (team_.team_->uses_checkpoints || std::exchange(team_.news_.uses_checkpoints, true)) return;
+    team_.AskActor();
+  }
   void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
-    const uint64_t origin = team_.team_->id.lo + team_.team_->epoch;
+    const uint64_t origin = team_.team_->origin();
     team_.tasks_.add(team_.Store(rank, {step, {}, balance, origin}, std::move(bytes)));
   }
   void OnFinished(uint32_t rank, std::string result, int exit_code) override {
@@ -78,6 +82,7 @@ class LocalTeam::Epoch final : public RankEvents {
 
   std::map<uint32_t, RankThread> ranks;
   bool has_joined = false;  // True if any of them has.
+  bool has_notice = false;  // True once they were told to save soon.
 
  private:
   absl::Duration age() const { return team_.loop_.host.clock().Now() - began_; }
@@ -132,7 +137,7 @@ Task<void> LocalTeam::Run() {
 NodeNews LocalTeam::NewsToSend() const {
   NodeNews news = news_;
   if (loop_.host.clock().Now() < report_at_) news.interruption.clear();
-  const bool may_restart = !news.interruption.empty() || !news.parts.empty();
+  const bool may_restart = !news.interruption.empty() || !news.parts.empty() || news.node_leaves;
   if (may_restart && loop_.map->version > team_->candidates.map_version) {
     news.candidates = TeamCandidates::Of(*loop_.map);
   }
@@ -184,6 +189,9 @@ void LocalTeam::OnTeam(TeamState team) {
     }
   }
   if (epoch_ != nullptr && epoch_->has_joined && !team_->absence.empty()) Fail(team_->absence);
+  if (epoch_ != nullptr && team_->has_notice && !std::exchange(epoch_->has_notice, true)) {
+    for (auto& [rank, thread] : epoch_->ranks) thread.OnNotice();
+  }
   EraseOldParts();
   if (disk_is_busy_ || news_.done || !news_.failure.empty()) return;
   if (auto chore = team_->ChoreOf(loop_.boot)) tasks_.add(DoChore(*std::move(chore)));
@@ -222,6 +230,11 @@ void LocalTeam::OnMap() {
   if (!team_->running() || loop_.map->version < team_->candidates.map_version) return;
   for (const TeamNode& node : team_->nodes) {
     if (loop_.map->IsUp(node.boot)) continue;
+    // A node that drains waits for the team's next step (TeamService::Drain()).
+    if (loop_.map->IsAlive(node.boot) && team_->uses_checkpoints) {
+      if (!std::exchange(news_.node_leaves, true)) AskActor();
+      continue;
+    }
     return Interrupt(absl::StrCat("node ", node.name, " is gone"), absl::ZeroDuration());
   }
 }

@@ -33,6 +33,7 @@ class LocalTeam {
   Task<void> Run();
   void AskActor();  // Makes Run() ask the actor soon.
   void OnMap();
+  bool has_ranks() const { return epoch_ != nullptr; }
   // Passes an incoming connection to the rank that it is for. Closes it if it is for an earlier run
   // (epoch) of this team. Returns false, and leaves `arrival` untouched, if it is for another team
   // or for a later run.

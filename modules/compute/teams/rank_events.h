@@ -14,6 +14,7 @@ class RankEvents {
  public:
   virtual void OnJoined() = 0;  // The process has called MPI_Init(), and needs all other ranks.
   virtual void OnAbsent(std::string why) = 0;  // It has finished without that call.
+  virtual void OnUsesCheckpoints() = 0;
   // The rank has copied its data for a step, and the bytes should now be stored.
   virtual void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) = 0;
   virtual void OnFinished(uint32_t rank, std::string result, int exit_code) = 0;

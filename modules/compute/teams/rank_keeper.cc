@@ -27,6 +27,8 @@ Welcome WelcomeOf(const RankSetup& setup) {
   }
   welcome.crowded =
       std::cmp_greater(std::ranges::count(machines, machines[setup.rank]), UsableCores());
+  welcome.run = team.options.run;
+  welcome.origin = team.origin();
   welcome.team = setup.name;
   welcome.function = setup.function;
   welcome.arguments = team.options.arguments;
@@ -56,6 +58,7 @@ void RankKeeper::TellNode(RankReport report, const std::string& text) {
   }
   Post([report, text, why](RankEvents& to, uint32_t rank) {
     if (report == RankReport::kFinished) return to.OnFinished(rank, text, 0);
+    if (report == RankReport::kUsesCheckpoints) return to.OnUsesCheckpoints();
     if (report == RankReport::kBroken) return to.OnBroken(why);
     report == RankReport::kInterrupted ? to.OnInterrupted(why) : to.OnFailed(why, 1);
   });
@@ -122,6 +125,10 @@ void RankThread::OnArrival(BulkArrival arrival) {
 
 void RankThread::OnStepSaved(uint64_t step) {
   thread_->inbox()->Post([keeper = keeper_, step] { (*keeper)->OnStepSaved(step); });
+}
+
+void RankThread::OnNotice() {
+  thread_->inbox()->Post([keeper = keeper_] { (*keeper)->OnNotice(); });
 }
 
 }  // namespace troupe

@@ -34,6 +34,7 @@ class RankKeeper {
   virtual void Run() = 0;  // Returns when the rank has ended. An exception is the rank's error.
   virtual void OnArrival(BulkArrival arrival) = 0;
   virtual void OnStepSaved(uint64_t step) = 0;
+  virtual void OnNotice() {}
   void TellNode(RankReport report, const std::string& text);
 
  protected:
@@ -57,6 +58,7 @@ class RankThread {
 
   void OnArrival(BulkArrival arrival);  // Takes one connection from each other rank.
   void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
+  void OnNotice();                      // See TeamState::has_notice.
 
  private:
   // Only the keeper's thread uses the pointer. The thread sets it before it first waits.

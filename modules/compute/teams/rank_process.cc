@@ -23,6 +23,8 @@ constexpr auto kLookAtProcessEvery = 250 * kj::MILLISECONDS;
 constexpr int kLooksAtStoppedMax = 20;
 // Often all ranks exit with an error, and only rank 0 says why. It gets this time.
 constexpr auto kTimeForLastWords = 300 * kj::MILLISECONDS;
+// If somebody kills all processes of a machine, the node may outlive its rank for a moment.
+constexpr auto kTimeToDieWithRank = 50 * kj::MILLISECONDS;
 
 class RankProcess final : public RankKeeper, private FdWatcher::Observer {
  public:
@@ -47,6 +49,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     PassOn(NoteHead::kAccepted, arrival.to.from, host_.network().Attach(kj::mv(arrival.stream)));
   }
   void OnStepSaved(uint64_t step) override { Send({{NoteHead::kSaved, step}}); }
+  void OnNotice() override { Send({{NoteHead::kSaveSoon}}); }
 
  private:
   void Start() {
@@ -140,7 +143,9 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
         to.OnSave(rank, head.number, head.balance, {*part, part});
       });
     } else if (head.kind == NoteHead::kReport) {
-      TellNode(static_cast<RankReport>(head.number), note.text);
+      const auto report = static_cast<RankReport>(head.number);
+      // The rank has finished only when its process has, because that may still write files.
+      report == RankReport::kFinished ? void(result_ = note.text) : TellNode(report, note.text);
     } else if (head.kind == NoteHead::kBegin) {
       if (std::cmp_not_equal(head.number, child_->pid())) wrapped_pid_ = head.number;
     } else if (head.kind == NoteHead::kExit) {
@@ -182,6 +187,9 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   void OnKilled(const std::string& why) {
     Post([why](RankEvents& to, uint32_t) { to.OnKilled(why); });
   }
+  void OnCrashed(const std::string& why, int code) {
+    Post([why, code](RankEvents& to, uint32_t rank) { to.OnCrashed(rank, why, code); });
+  }
 
   // A wrapper may exit with any code. If its rank has vanished without a word, that was killed. But
   // after MPI_Finalize() it may also have called _exit(), and would do so after each restart.
@@ -202,14 +210,15 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     const int code = ShellCodeOf(status);
     std::string why = WithRank(abort_.value_or("it " + HowItEnded(status)));
     if (!abort_ && WasKilled(status)) {
-      return OnKilled(has_left_ ? why + " after MPI_Finalize(), but may have had results to write"
-                                : why);
+      if (has_left_) why += " after MPI_Finalize(), but may have had results to write";
+      if (code != 128 + SIGKILL) return OnKilled(why);
+      // The kernel kills a rank that takes too much memory, and would do so after each restart.
+      thread_.Wait(host_.timer().afterDelay(kTimeToDieWithRank));
+      return OnCrashed(why + " (has its machine too little memory?)", code);
     }
     if (!abort_ && (WIFSIGNALED(status) || (code > 128 && !stack_.empty()))) {
       why += stack_;
-      if (!has_left_) {
-        return Post([why, code](RankEvents& to, uint32_t rank) { to.OnCrashed(rank, why, code); });
-      }
+      if (!has_left_) return OnCrashed(why, code);
       // The work is done, and other ranks may still be writing its results.
       std::fprintf(stderr, "troupe: after MPI_Finalize(), %s\n", why.c_str());
     }
@@ -217,7 +226,9 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     if (!abort_ && (has_left_ || (code == 0 && !is_needed))) {
       why += " before MPI_Init(), which other ranks have called";
       if (!has_joined_) Post([why](RankEvents& to, uint32_t) { to.OnAbsent(why); });
-      return Post([code](RankEvents& to, uint32_t rank) { to.OnFinished(rank, "", code); });
+      return Post([code, text = result_](RankEvents& to, uint32_t rank) {
+        to.OnFinished(rank, text, code);
+      });
     }
     if (!abort_ && has_joined_ && !setup_.code.function) why += " before MPI_Finalize()";
     if (setup_.rank != 0) thread_.Wait(host_.timer().afterDelay(kTimeForLastWords));
@@ -236,6 +247,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   std::optional<uint64_t> wrapped_pid_;  // Of a rank behind a wrapper, until it exits.
   int signal_ = SIGKILL;
   std::string stack_;
+  std::string result_;
   std::optional<std::string> abort_;
   Tasks tasks_{host_.log(), "rank task failed"};
 };

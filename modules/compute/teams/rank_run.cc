@@ -1,25 +1,37 @@
 #include "troupe/compute/teams/rank_run.h"
 
-#include <iostream>
+#include <cstdlib>
 
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/node/temporary_error.h"
+#include "troupe/compute/ranks/collective.h"
 #include "troupe/compute/ranks/process_host.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/runtime/uv_machine.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
+namespace {
+
+// Ends the process as an MPI program does, so that whatever flushes at exit gets to do so.
+[[noreturn]] void ExitWithAllRanks(RankRun& run, ProcessHost& host) {
+  constexpr uint32_t kLaneOfFinalize = 3;  // See MPI_Finalize().
+  const RankGroup all = RankGroup::OfAll(run.messenger, /*context=*/0);
+  Collective(run.messenger, all, kLaneOfFinalize, INT32_MAX).Barrier().Run();
+  host.Report(RankReport::kFinished, run.result);
+  host.Leave();
+  std::exit(0);
+}
+
+}  // namespace
 
 void RankRun::Run(const RankFunction& function) {
   Rank me(*this);
   function(me);
-  std::cout.flush();  // The process ends by SIGKILL.
   messenger.Finish();
   blobs_.reset();
   client_ = nullptr;
-  host.Report(RankReport::kFinished, result);
   host.wait_limit = absl::InfiniteDuration();
-  messenger.WaitUntil([] { return false; }, "the other ranks to finish");
 }
 
 Client& RankRun::client() {
@@ -65,7 +77,12 @@ void RunAsRank(const Functions& functions) {
       throw RankError("main() has not registered the function again");
     const auto thread = (*machine)->StartThread({"rank"}, [&](BlockingThread& self) {
       RankRun run(self, *host, welcome, std::nullopt);
-      const auto error = ErrorOfRank([&] { run.Run(team->second.function); });
+      const auto error = ErrorOfRank([&] {
+        if (MPIX_Adopt_rank)
+          MPIX_Adopt_rank(kVersion, host.get(), &run.messenger, &run.checkpoints);
+        run.Run(team->second.function);
+        ExitWithAllRanks(run, *host);
+      });
       host->Report(error->first, error->second);
     });
     while (true) ::pause();

@@ -9,7 +9,6 @@
 #include "troupe/actors/client.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/ranks/checkpoints.h"
-#include "troupe/compute/ranks/collective.h"
 #include "troupe/compute/ranks/node_channel.h"
 
 namespace troupe {
@@ -21,7 +20,9 @@ class RankRun {
           std::optional<Blobs> blobs)
       : thread(thread), host(host), welcome(welcome), blobs_(std::move(blobs)) {}
 
-  // Runs the function, and then serves the other ranks. Ends only by an exception.
+  static RankRun& Of(Rank& rank) { return rank.run_; }
+
+  // Runs the function, and tells the other ranks that they need not wait for this one.
   void Run(const RankFunction& function);
   Client& client();
   Blobs blobs();
@@ -30,8 +31,6 @@ class RankRun {
   RankHost& host;
   const Welcome& welcome;
   Messenger messenger{host};
-  const RankGroup all = RankGroup::OfAll(messenger, /*context=*/0);
-  Collective collective{messenger, all, /*lane=*/1};
   Checkpoints checkpoints{host, messenger};
   std::string result;
 
@@ -43,7 +42,7 @@ class RankRun {
 // Calls `work`. If it throws anything but ThreadStopped, returns what the node must hear.
 std::optional<std::pair<RankReport, std::string>> ErrorOfRank(const std::function<void()>& work);
 
-// Runs the rank for which a node has started this process, until the node kills it.
+// Runs the rank for which a node has started this process, and exits.
 [[noreturn]] void RunAsRank(const Functions& functions);
 
 }  // namespace troupe

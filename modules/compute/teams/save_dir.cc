@@ -7,6 +7,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 
 #include "absl/strings/str_format.h"
 #include "troupe/compute/blob_files.h"
@@ -22,6 +23,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kCompleteStepsKept = 2;  // The newest one may turn out to be damaged.
+constexpr char kLineageFile[] = "lineage";
 
 void RequireOfDisk(const absl::Status& status) {
   if (!status.ok()) Throw(Failed(std::string(status.message())));
@@ -42,20 +44,20 @@ uint64_t HashOfText(const std::string& text) {
 }
 
 uint64_t HashOfProgram(const TeamOptions& options) {
-  std::string text = options.function;
+  std::string text = absl::StrCat(options.build, " ", options.function);
   for (const std::string& argument : options.arguments) text += '\0' + argument;
   return HashOfText(text);
 }
 
 // The file gets its name only when the disk has all its bytes. Errors name only `dir`, so that they
 // are the same for each step.
-void WriteWholeFile(const std::string& dir, const fs::path& path, uint32_t epoch,
+void WriteWholeFile(const std::string& dir, const fs::path& path, uint64_t origin,
                     std::initializer_list<std::span<const std::byte>> pieces) {
   const auto require = [&](bool done) {
     if (!done) RequireOfDisk(FileError("write", dir, errno));
   };
   require(::mkdir(SharedPath(path.parent_path()).c_str(), 0777) == 0 || errno == EEXIST);
-  const std::string draft = absl::StrCat(path.string(), ".draft-", epoch);
+  const std::string draft = absl::StrCat(path.string(), ".draft-", origin);
   const OwnFd file(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
   require(file.get() >= 0);
   KJ_DEFER(::unlink(draft.c_str()));
@@ -84,30 +86,27 @@ SaveDir::SaveDir(const TeamState& team)
       marker_("run-" + team.id.ToString()),
       program_(HashOfProgram(team.options)) {}
 
-std::optional<RankPart> SaveDir::Open(std::string& note) const {
+void SaveDir::Open(DiskChore& chore) const {
+  std::string& note = chore.note;
   std::error_code error;
   fs::create_directories(dir_, error);
   if (error) RequireOfDisk(FileError("create", dir_, error.value()));
+  uint64_t run = 0;
+  std::ifstream(PathOf(kLineageFile)) >> run;
   std::optional<RankPart> found;
   for (const Folder& folder : List()) {
     if (!IsComplete(folder)) {
       if (note.empty()) note = absl::StrCat("step ", folder.step, " is incomplete; ");
       continue;
     }
-    if (!IsOurs(folder)) {
-      Throw(
-          Failed(absl::StrCat(dir_, " has the steps of a run with ",
-                              folder.program != program_
-                                  ? "another program or other arguments"
-                                  : absl::StrCat(folder.ranks, " ranks, not ", team_.options.ranks),
-                              ": start the same run again, or use an empty directory")));
-    }
+    RequireResumable(folder, run);
     found = RankPart{folder.step, {}, 0, folder.origin};
     break;
   }
   if (found) {
+    chore.parts[0] = *found;
     absl::StrAppend(&note, "the team goes on from step ", found->step, " in ", dir_);
-  } else if (!note.empty() || team_.epoch > 0) {
+  } else if (!note.empty() || team_.epoch > 0 || team_.options.resume) {
     absl::StrAppend(&note, dir_, " has no complete step, so the team starts from the beginning");
   }
   for (const std::string& name : NamesInFolder(dir_)) {
@@ -115,15 +114,33 @@ std::optional<RankPart> SaveDir::Open(std::string& note) const {
                            name.find_first_not_of("0123456789abcdef", 4) == name.npos;
     if (is_marker && name != marker_ && fs::is_empty(PathOf(name))) fs::remove(PathOf(name));
   }
-  if (!fs::exists(PathOf(marker_))) WriteWholeFile(dir_, PathOf(marker_), team_.epoch, {});
-  return found;
+  if (!fs::exists(PathOf(marker_))) WriteWholeFile(dir_, PathOf(marker_), team_.origin(), {});
+  // A run without a step is resumed, too, because it may have begun to write its named files.
+  chore.run = team_.options.resume && run != 0 ? run : team_.options.run;
+  if (chore.run == run) return;
+  const std::string text = absl::StrCat(chore.run, "\n");
+  WriteWholeFile(dir_, PathOf(kLineageFile), team_.origin(), {std::as_bytes(std::span(text))});
+}
+
+void SaveDir::RequireResumable(const Folder& folder, uint64_t run) const {
+  if (!IsOurs(folder)) {
+    Throw(Failed(absl::StrCat(dir_, " has the steps of a run with ",
+                              folder.program != program_
+                                  ? "another executable or other arguments"
+                                  : absl::StrCat(folder.ranks, " ranks, not ", team_.options.ranks),
+                              ": resume the same run, or use an empty directory")));
+  }
+  if (run == team_.options.run || team_.options.resume) return;
+  Throw(Failed(absl::StrCat(dir_, " has step ", folder.step,
+                            " of an earlier run: add --resume to go on from there, if its input is "
+                            "unchanged, or use an empty directory")));
 }
 
 void SaveDir::Write(uint32_t rank, const RankPart& part, const SharedBytes& bytes) const {
   RequireOpened();
   const std::string name = NameOf(rank, part);
   const uint64_t sum = HashBlobBytes(bytes.bytes()) ^ HashOfText(name);
-  WriteWholeFile(dir_, PathOf(name), team_.epoch,
+  WriteWholeFile(dir_, PathOf(name), team_.origin(),
                  {bytes.bytes(), std::as_bytes(std::span(&sum, 1))});
 }
 
@@ -160,6 +177,7 @@ void SaveDir::RemoveAll() const {
   for (const Folder& folder : folders) {
     if (IsOurs(folder)) fs::remove_all(PathOf(folder.name()));
   }
+  fs::remove(PathOf(kLineageFile));
   fs::remove(PathOf(marker_));
 }
 

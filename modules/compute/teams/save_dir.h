@@ -1,6 +1,7 @@
 // SaveDir: the files of a team in its TeamOptions::save_dir. Rules: P7 in the module's README.
 //
 //   run-ID                                  empty; the newest team that uses the directory
+//   lineage                                 TeamOptions::run of that team
 //   step-100.ranks-8.PROGRAM.ORIGIN/rank-3  a part, and a checksum of it and of this name
 //
 // A step is complete if its folder has the files of all ranks. Other files are left alone.
@@ -19,10 +20,10 @@ class SaveDir {
  public:
   explicit SaveDir(const TeamState& team);  // `team` must outlive this object.
 
-  // Takes the directory over for the team, and returns the step and origin of its newest complete
-  // step. Describes in `note` what it has found. The other functions throw if they do not see that
-  // a node has called this one.
-  std::optional<RankPart> Open(std::string& note) const;
+  // Takes the directory over for the team. Puts into `chore` the step and origin of its newest
+  // complete step, the run that the team goes on with, and a note. The other functions throw if
+  // they do not see that a node has called this one.
+  void Open(DiskChore& chore) const;
   void Write(uint32_t rank, const RankPart& part, const SharedBytes& bytes) const;
   // Returns nothing if the file is missing or damaged. Its step is then no longer complete.
   std::optional<SharedBytes> Read(uint32_t rank, const RankPart& part) const;
@@ -44,12 +45,13 @@ class SaveDir {
   bool IsOurs(const Folder& folder) const;
   std::string NameOf(uint32_t rank, const RankPart& part) const;
   std::string PathOf(const std::string& name) const { return dir_ + "/" + name; }
+  void RequireResumable(const Folder& folder, uint64_t run) const;
   void RequireOpened() const;
 
   const TeamState& team_;
   const std::string dir_;
   const std::string marker_;  // The name run-ID.
-  const uint64_t program_;    // A hash of the function and the arguments.
+  const uint64_t program_;    // A hash of the build, the function and the arguments.
 };
 
 }  // namespace troupe

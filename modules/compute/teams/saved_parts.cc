@@ -21,7 +21,7 @@ Task<Outcome<SharedBytes>> OutcomeOf(Task<SharedBytes> task) {
 void DoDiskChore(BlockingThread& thread, Blobs blobs, const TeamState& team, DiskChore& chore) {
   const SaveDir dir(team);
   if (chore.phase == TeamPhase::kOpening) {
-    if (const auto found = dir.Open(chore.note)) chore.parts[0] = *found;
+    dir.Open(chore);
   } else if (chore.phase == TeamPhase::kClosing) {
     dir.RemoveAll();
   } else {

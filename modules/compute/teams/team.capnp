@@ -17,7 +17,7 @@ interface RankTeam $Troupe.actor(state = "TeamRecord") {
   # Only the id, the options and the candidates of `team` are set.
   sync @1 (news :NodeNews) -> (team :TeamRecord);
   # For nodes. The answer has no candidates, no results and no parts of an unfinished step.
-  cancel @2 () -> ();
+  cancel @2 (afterNextStep :Bool) -> ();
   status @3 () -> (team :TeamRecord);
   # For clients. The answer has results if the team has finished. It names no blobs, because a client
   # could erase them. The method is not readOnly, so that the actor's shard needs no read leases,
@@ -55,6 +55,7 @@ struct DiskChore {
   phase @0 :UInt8;
   parts @1 :List(RankPart);
   note @2 :Text;
+  run @3 :UInt64;
 }
 
 struct RankResult {
@@ -68,7 +69,7 @@ struct TeamRecord $Troupe.reader {
   secretHi @21 :UInt64;
   secretLo @22 :UInt64;
 
-  function @2 :Text;  # This field and the next eight are the TeamOptions (team.h).
+  function @2 :Text;  # This field and the next twelve are the TeamOptions (team.h).
   ranks @3 :UInt32;
   arguments @4 :List(Text);
   firstNodes @5 :List(Text);
@@ -77,6 +78,10 @@ struct TeamRecord $Troupe.reader {
   replicas @20 :Int32;
   slots @23 :List(TeamSlots);
   saveDir @24 :Text;
+  restartWithoutCheckpoints @35 :Bool;
+  resume @36 :Bool;
+  build @37 :UInt64;
+  run @38 :UInt64;
 
   state @8 :UInt8;          # A TeamStatus::State.
   epoch @9 :UInt32;         # The number of restarts.
@@ -100,6 +105,9 @@ struct TeamRecord $Troupe.reader {
   unwritten @32 :List(RankPart);
   savedAwaitsDisk @33 :Bool;
   absence @34 :Text;
+  usesCheckpoints @39 :Bool;
+  hasNotice @40 :Bool;
+  stopping @41 :UInt8;
 }
 
 struct NodeNews $Troupe.reader {
@@ -118,4 +126,6 @@ struct NodeNews $Troupe.reader {
   warning @11 :Text;
   done @12 :DiskChore;
   absence @13 :Text;
+  usesCheckpoints @14 :Bool;
+  nodeLeaves @15 :Bool;
 }

@@ -80,8 +80,11 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
     return wrong("the name of a team's function may have ", kKeyBytesMax,
                  " bytes, but this one has ", options.function.size());
   }
-  if (options.replicas != 2 && options.replicas != 3) {
-    return wrong("TeamOptions::replicas must be 2 or 3, but is ", options.replicas);
+  if (options.replicas != 0 && options.replicas != 2 && options.replicas != 3) {
+    return wrong("TeamOptions::replicas must be 0, 2 or 3, but is ", options.replicas);
+  }
+  if (options.resume && options.save_dir.empty()) {
+    return wrong("TeamOptions::resume needs a save_dir");
   }
   size_t bytes = 0;
   for (const auto& argument : options.arguments) bytes += argument.size() + 1;
@@ -113,6 +116,9 @@ Task<void> Team::Start(TeamOptions options) const {
 }
 Task<TeamStatus> Team::Status() const { return StatusOfTeam(*client_, name_); }
 Task<TeamStatus> Team::Wait() const { return WaitForTeam(*client_, name_); }
-Task<void> Team::Cancel() const { return client_->Get<compute::RankTeam>(name_).Cancel(); }
+Task<void> Team::Cancel() const { return client_->Get<compute::RankTeam>(name_).Cancel(false); }
+Task<void> Team::StopAfterNextStep() const {
+  return client_->Get<compute::RankTeam>(name_).Cancel(true);
+}
 
 }  // namespace troupe

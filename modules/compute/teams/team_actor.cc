@@ -34,9 +34,9 @@ class TeamActor final : public compute::RankTeam::Actor {
     WriteTeam(team_, RecordFor::kClient, out.initTeam());
     co_return;
   }
-  Task<void> Cancel() override {
+  Task<void> Cancel(bool after_next_step) override {
     if (!team_.running()) co_return;
-    team_.Fail("it was cancelled");
+    after_next_step ? team_.StopAfterNextStep() : team_.Fail("it was cancelled");
     TellNodes();
   }
 

@@ -92,6 +92,10 @@ void WriteTeamOptions(const TeamOptions& options, compute::TeamRecord::Builder o
     slots[i++].setCount(machine.count);
   }
   out.setSaveDir(options.save_dir.c_str());
+  out.setRestartWithoutCheckpoints(options.restart_without_checkpoints);
+  out.setResume(options.resume);
+  out.setBuild(options.build);
+  out.setRun(options.run);
 }
 
 }  // namespace
@@ -111,6 +115,9 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   out.setExitCode(team.exit_code);
   out.setWarning(team.warning.c_str());
   out.setAbsence(team.absence.c_str());
+  out.setUsesCheckpoints(team.uses_checkpoints);
+  out.setHasNotice(team.has_notice);
+  out.setStopping(static_cast<uint8_t>(team.stopping));
   out.setSavedAwaitsDisk(team.saved_awaits_disk);
   out.setHasRestoredStep(team.restored_step.has_value());
   out.setRestoredStep(team.restored_step.value_or(0));
@@ -146,11 +153,15 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
                   ReadTexts(in.getFirstNodes()),
                   absl::Milliseconds(in.getWaitLimitMs()),
                   static_cast<int>(in.getRestartsMax()),
+                  in.getRestartWithoutCheckpoints(),
                   in.getReplicas()};
   for (auto machine : in.getSlots()) {
     team.options.slots.push_back({ReadTexts(machine.getNodes()), machine.getCount()});
   }
   team.options.save_dir = in.getSaveDir();
+  team.options.resume = in.getResume();
+  team.options.build = in.getBuild();
+  team.options.run = in.getRun();
   team.state = static_cast<TeamStatus::State>(in.getState());
   team.epoch = in.getEpoch();
   team.phase = static_cast<TeamPhase>(in.getPhase());
@@ -162,6 +173,9 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
   team.exit_code = in.getExitCode();
   team.warning = in.getWarning();
   team.absence = in.getAbsence();
+  team.uses_checkpoints = in.getUsesCheckpoints();
+  team.has_notice = in.getHasNotice();
+  team.stopping = static_cast<Stopping>(in.getStopping());
   team.saved_awaits_disk = in.getSavedAwaitsDisk();
   team.unwritten = ReadParts(in.getUnwritten());
   if (in.getHasRestoredStep()) team.restored_step = in.getRestoredStep();
@@ -189,11 +203,14 @@ void WriteNews(const NodeNews& news, compute::NodeNews::Builder out) {
   out.setStepIsLost(news.step_is_lost);
   out.setWarning(news.warning.c_str());
   out.setAbsence(news.absence.c_str());
+  out.setUsesCheckpoints(news.uses_checkpoints);
+  out.setNodeLeaves(news.node_leaves);
   if (!news.done) return;
   auto done = out.initDone();
   done.setPhase(static_cast<uint8_t>(news.done->phase));
   WriteParts(news.done->parts, done.initParts(news.done->parts.size()));
   done.setNote(news.done->note.c_str());
+  done.setRun(news.done->run);
 }
 
 NodeNews ReadNews(compute::NodeNews::Reader in) {
@@ -205,9 +222,11 @@ NodeNews ReadNews(compute::NodeNews::Reader in) {
   news.step_is_lost = in.getStepIsLost();
   news.warning = ReadReason(in.getWarning());
   news.absence = ReadReason(in.getAbsence());
+  news.uses_checkpoints = in.getUsesCheckpoints();
+  news.node_leaves = in.getNodeLeaves();
   if (const auto done = in.getDone(); in.hasDone()) {
     news.done = DiskChore{static_cast<TeamPhase>(done.getPhase()), ReadParts(done.getParts()),
-                          ReadReason(done.getNote())};
+                          ReadReason(done.getNote()), done.getRun()};
   }
   return news;
 }

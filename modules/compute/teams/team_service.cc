@@ -53,6 +53,9 @@ class TeamService final : public NodeService {
     tasks_.add(early_.Run(peer, kj::mv(passed)).catch_([](kj::Exception&&) {}));
   }
 
+  // Teams leave a node that drains after their next step. The node's drain limit ends the wait.
+  kj::Promise<void> Drain() override { return AwaitRanksGone().AsPromise(); }
+
  private:
   struct Entry {
     LocalTeam* team;
@@ -65,6 +68,12 @@ class TeamService final : public NodeService {
     KJ_DEFER(teams_.erase(name));
     auto running = team.Run();
     co_await running;
+  }
+  Task<void> AwaitRanksGone() {
+    while (
+        std::ranges::any_of(teams_, [](auto& entry) { return entry.second.team->has_ranks(); })) {
+      co_await loop_.host.timer().afterDelay(10 * kj::MILLISECONDS);
+    }
   }
   void OnEpoch() {
     if (epoch_begins_.get() != nullptr) epoch_begins_->fulfill();

@@ -12,6 +12,8 @@ namespace {
 
 // If all ranks have the same bug, a different one may be the first to crash each time.
 constexpr size_t kCrashedRanksMax = 2;
+// A smaller cluster does not survive two deaths at once, so a third replica would gain nothing.
+constexpr size_t kNodesForThreeReplicas = 5;
 // The age of an epoch before a planned restart. It doubles with each such restart, so that a
 // machine that comes and goes costs little.
 constexpr Backoff kAgeForReturn{absl::Seconds(1), absl::Minutes(10)};
@@ -44,6 +46,9 @@ absl::StatusOr<TeamState> TeamState::Start(Id128 id, TeamOptions options, TeamCa
   team.candidates = std::move(candidates);
   const auto& up = team.candidates.nodes;
   if (up.empty()) return absl::InvalidArgumentError("no node that can run ranks is up");
+  if (team.options.replicas == 0)
+    team.options.replicas = up.size() < kNodesForThreeReplicas ? 2 : 3;
+  if (team.options.run == 0) team.options.run = id.lo;
   const auto ranks = static_cast<size_t>(team.options.ranks);
   std::vector<std::optional<size_t>> wanted(ranks);
   for (size_t rank = 0; rank < ranks; ++rank) {
@@ -97,10 +102,13 @@ bool TeamState::Apply(const NodeNews& news, absl::Time now) {
     Fail(news.failure, news.exit_code);
     return true;
   }
-  const TeamPhase phase_before = phase;
+  const auto before = std::pair(phase, has_notice);
+  uses_checkpoints |= news.uses_checkpoints;
+  has_notice |= news.node_leaves;
   if (news.done && news.done->phase == phase) OnChoreDone(*news.done);
-  const bool has_saved = running() && AddParts(news.parts);
+  const bool has_saved = running() && stopping != Stopping::kAwaitsDisk && AddParts(news.parts);
   if (!running()) return true;
+  if (has_saved && stopping == Stopping::kAwaitsStep) stopping = Stopping::kAwaitsDisk;
   for (const auto& [rank, text] : news.results) {
     if (rank < node_of_rank.size()) results[rank] = text.substr(0, kRankResultBytesMax);
     exit_code = std::max(exit_code, news.exit_code);
@@ -109,13 +117,34 @@ bool TeamState::Apply(const NodeNews& news, absl::Time now) {
     OnAllFinished(news);
   } else if (!news.interruption.empty()) {
     OnInterruption(news, now);
-  } else if (has_saved && results.empty() && now - epoch_began >= kAgeForReturn.Doubled(returns) &&
-             ShouldMove()) {
+  } else if (has_saved && results.empty() && stopping == Stopping::kNo) {
+    OnStepSaved(now);
+  }
+  if (unwritten.empty() && std::exchange(saved_awaits_disk, false)) unwritten = saved;
+  if (running() && stopping == Stopping::kAwaitsDisk && unwritten.empty() &&
+      results.size() < node_of_rank.size()) {
+    Fail(absl::StrCat("it was stopped after step ", *saved_step()), kStoppedExitCode);
+  }
+  return !running() || epoch != news.epoch || std::pair(phase, has_notice) != before;
+}
+
+// Right after a step, ranks can move without a loss of work.
+void TeamState::OnStepSaved(absl::Time now) {
+  const auto present = PresentNodes();
+  const auto leaving = std::ranges::find_if(present, [](const auto& node) { return !node; });
+  if (has_notice && leaving != present.end()) {
+    Restart(absl::StrCat("the ranks have saved a step, and leave node ",
+                         NodeOf(leaving - present.begin()).name),
+            now);
+  } else if (now - epoch_began >= kAgeForReturn.Doubled(returns) && ShouldMove()) {
     ++returns;
     Restart("ranks return to a machine that has room for them", now);
   }
-  if (unwritten.empty() && std::exchange(saved_awaits_disk, false)) unwritten = saved;
-  return !running() || epoch != news.epoch || phase != phase_before;
+}
+
+void TeamState::StopAfterNextStep() {
+  if (stopping == Stopping::kNo) stopping = Stopping::kAwaitsStep;
+  has_notice = true;
 }
 
 // Returns true if the parts complete a step.
@@ -166,6 +195,7 @@ void TeamState::OnChoreDone(const DiskChore& chore) {
     return;
   }
   phase = TeamPhase::kComputing;
+  if (chore.run != 0) options.run = chore.run;
   for (uint32_t rank = 0; !chore.parts.empty() && rank < node_of_rank.size(); ++rank) {
     saved[rank] = chore.parts.begin()->second;
   }
@@ -187,6 +217,9 @@ void TeamState::OnAllFinished(const NodeNews& news) {
 
 void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
   std::string reason = news.interruption;
+  if (!uses_checkpoints && !options.restart_without_checkpoints) {
+    return Fail(absl::StrCat(reason, "\n", kWhyNoRestart), news.exit_code);
+  }
   if (now - epoch_began > std::max(epoch_began - began, absl::Minutes(1))) setbacks = 0;
   const bool gives_up = setbacks >= static_cast<uint32_t>(options.restarts_max);
   if (const auto rank = news.crashed_rank) {
@@ -209,6 +242,7 @@ void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
     }
     warning = reason;  // The next restart may replace `why` before anybody has read it.
     saved_awaits_disk = false;
+    stopping = std::min(stopping, Stopping::kAwaitsStep);
   }
   Restart(std::move(reason), now);
 }
@@ -220,6 +254,7 @@ void TeamState::Restart(std::string reason, absl::Time now) {
   why = std::move(reason);
   exit_code = 0;
   absence.clear();
+  has_notice = stopping != Stopping::kNo;
   saving.clear();
   results.clear();
   Place(ShouldMove() ? std::vector<std::optional<size_t>>(options.ranks) : PresentNodes());
@@ -251,6 +286,7 @@ TeamStatus TeamState::Status() const {
   out.restored_step = restored_step;
   out.warning = warning;
   out.exit_code = exit_code;
+  out.uses_checkpoints = uses_checkpoints;
   for (size_t rank = 0; rank < node_of_rank.size(); ++rank) out.nodes.push_back(NodeOf(rank).name);
   if (state == TeamStatus::State::kFinished) {
     for (const auto& [rank, text] : results) out.results.push_back(text);

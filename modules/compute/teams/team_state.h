@@ -16,6 +16,10 @@
 
 namespace troupe {
 
+inline constexpr char kWhyNoRestart[] =
+    "The program uses no checkpoints, so it was not started again. With --restart-anyway, it would "
+    "start from the beginning, over the files that it has written.";
+
 absl::Status CheckTeamOptions(const TeamOptions& options);  // Errors: InvalidArgument.
 
 struct TeamNode {
@@ -51,12 +55,16 @@ struct RankPart {
 // rank 0 looks for the newest step there, or removes all steps.
 enum class TeamPhase : uint8_t { kComputing, kOpening, kClosing };
 
+// After Team::StopAfterNextStep(), the team waits for a step, and then for the disk to have it.
+enum class Stopping : uint8_t { kNo, kAwaitsStep, kAwaitsDisk };
+
 // Work of one node in save_dir.
 struct DiskChore {
   TeamPhase phase;
   std::map<uint32_t, RankPart> parts =
       {};                 // The parts to write, or one of the step that was found.
   std::string note = "";  // What was found, in words.
+  uint64_t run = 0;       // The run that the team goes on with (TeamOptions::run).
 };
 
 // What a node reports to the team's actor about one run (epoch) of the team.
@@ -74,6 +82,8 @@ struct NodeNews {
   std::string warning = "";
   std::optional<DiskChore> done = {};  // Also if it has failed.
   std::string absence = "";
+  bool uses_checkpoints = false;
+  bool node_leaves = false;  // A node with ranks drains, as after SIGTERM.
 };
 
 struct TeamState {
@@ -81,12 +91,15 @@ struct TeamState {
   static absl::StatusOr<TeamState> Start(Id128 id, TeamOptions options, TeamCandidates candidates,
                                          absl::Time now);
 
-  // Applies the news of a node. Returns true if an epoch or phase has begun, or the team has ended.
+  // Applies the news of a node. Returns true if an epoch or phase has begun, the team has
+  // ended, or it has got notice.
   bool Apply(const NodeNews& news, absl::Time now);
   void Fail(std::string reason, int code = 1);
+  void StopAfterNextStep();
 
   bool running() const { return state == TeamStatus::State::kRunning; }
   std::optional<uint64_t> saved_step() const;
+  uint64_t origin() const { return id.lo + epoch; }
   const TeamNode& NodeOf(size_t rank) const { return nodes[node_of_rank[rank]]; }
   TeamStatus Status() const;
   std::optional<DiskChore> ChoreOf(Boot node) const;
@@ -99,8 +112,11 @@ struct TeamState {
   TeamPhase phase = TeamPhase::kComputing;
   absl::Time began;
   absl::Time epoch_began;
-  uint32_t setbacks = 0;          // The restarts that count against restarts_max.
-  uint32_t returns = 0;           // The planned restarts.
+  uint32_t setbacks = 0;  // The restarts that count against restarts_max.
+  uint32_t returns = 0;   // The planned restarts.
+  bool uses_checkpoints = false;
+  bool has_notice = false;  // The ranks should save soon, because a node leaves or the team stops.
+  Stopping stopping = Stopping::kNo;
   std::vector<uint16_t> crashed;  // The ranks that have crashed since the last saved step.
   int exit_code = 0;
   std::string warning;
@@ -124,6 +140,7 @@ struct TeamState {
   void Place(const std::vector<std::optional<size_t>>& wanted);
   bool ShouldMove() const;
   bool AddParts(const std::map<uint32_t, RankPart>& parts);
+  void OnStepSaved(absl::Time now);
   void OnChoreDone(const DiskChore& chore);
   void OnAllFinished(const NodeNews& news);
   void OnInterruption(const NodeNews& news, absl::Time now);

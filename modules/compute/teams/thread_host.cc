@@ -18,7 +18,10 @@ class ThreadHost final : public RankKeeper, public RankHost {
     static_cast<RankPlace&>(*this) = welcome_.place;
     saved_step_ = restored_step;
     tasks_.add(Tick());
-    RankRun(thread_, *this, welcome_, blobs()).Run(setup_.code.function);
+    RankRun run(thread_, *this, welcome_, blobs());
+    run.Run(setup_.code.function);
+    Report(RankReport::kFinished, run.result);
+    run.messenger.WaitUntil([] { return false; }, "the other ranks to finish");
   }
   void OnStepSaved(uint64_t step) override {
     saved_step_ = step;

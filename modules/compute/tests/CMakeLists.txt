@@ -1,14 +1,15 @@
 # Tests of blobs, teams, bags and MapReduce: in the simulator, and then with real processes.
 troupe_cluster_tests(compute troupe::compute troupe::all)
 troupe_schema(compute_tests blob_album.capnp)
-troupe_test_node(troupe-parallel-node SOURCES process/parallel_node.cc DEPENDS troupe::compute)
+troupe_test_node(troupe-parallel-node SOURCES process/parallel_node.cc DEPENDS troupe::compute troupe::mpi)
 troupe_process_tests(compute_process PROGRAMS troupe-parallel-node DEPENDS troupe::compute)
 
 troupe_test_node(troupe-odd-tasks SOURCES odd_tasks.cc DEPENDS troupe::compute troupe::all)
 set(bin ${PROJECT_BINARY_DIR}/bin)
-set(mpi_samples troupe-heat troupe-stencil troupe-ep troupe-is troupe-cg troupe-mg troupe-ft)
+set(mpi_samples troupe-heat troupe-stencil troupe-ep troupe-is troupe-cg troupe-mg troupe-ft
+  troupe-digits troupe-kmeans)
 foreach(test "files;troupe-files-node"
-             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;${mpi_samples};troupe-learning"
+             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;${mpi_samples}"
              "bags;troupe-primes;troupe-odd-tasks"
              "signals;${bin};NEEDS;troupe-signals"
              "wordfreq;${bin};NEEDS;troupe-wordfreq;troupe-sort")

@@ -38,7 +38,6 @@ struct MapTable final : BagTable<Key, Value> {
 class BagBookTest : public ::testing::Test {
  protected:
   void Open(BagOptions options, size_t tasks) {
-    options.isolate = false;  // With true, there is nothing to decide about child processes.
     book_.emplace(tables_, options, now_);
     Add(0, tasks);
   }

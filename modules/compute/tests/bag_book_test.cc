@@ -79,29 +79,16 @@ TEST_F(BagBookTest, KeepsTheLeaseOfANodeForAnyTime) {
   EXPECT_EQ(EndOf(1), "open");
 }
 
-TEST_F(BagBookTest, IsolatesAllTasksUntilTheSuspectsHaveEnded) {
-  Open({}, 3);
-  Ask("a", 1);
-  EXPECT_FALSE(orders_.isolate_all);
-  FailOver();
-  book_->OnNodeGone("a");
-  EXPECT_THAT(Ask("b", 2), ElementsAre(0, 1));
-  EXPECT_TRUE(orders_.tasks[0].isolate && orders_.isolate_all);
-  Finish("b", 0, "innocent");
-  EXPECT_FALSE(orders_.isolate_all);
-}
-
-TEST_F(BagBookTest, FailsATaskThatCrashesTwiceAndIsolatesTheRest) {
+TEST_F(BagBookTest, FailsATaskThatCrashesTwice) {
   Open({}, 2);
   Ask("a", 1);
   Finish("a", 0, "boom", Kind::kCrashed);
   EXPECT_THAT(Ask("b", 1), ElementsAre(0));
   Finish("b", 0, "boom", Kind::kCrashed);
   EXPECT_EQ(EndOf(0), "task 0 failed after 2 tries on a, b: boom");
-  EXPECT_TRUE(orders_.isolate_all);
 }
 
-TEST_F(BagBookTest, BlamesNobodyForALeave) {
+TEST_F(BagBookTest, HandsOnTheTasksOfAWorkerThatLeaves) {
   Open({}, 1);
   Ask("a", 1);
   WorkerReport report = ReportOf("a", 1);
@@ -109,7 +96,6 @@ TEST_F(BagBookTest, BlamesNobodyForALeave) {
   EXPECT_THAT(Send(report), IsEmpty());
   book_->OnNodeGone("a");
   EXPECT_THAT(Ask("b", 1), ElementsAre(0));
-  EXPECT_FALSE(orders_.tasks[0].isolate || orders_.isolate_all);
 }
 
 TEST_F(BagBookTest, TakesANewBootForADeath) {
@@ -119,7 +105,6 @@ TEST_F(BagBookTest, TakesANewBootForADeath) {
   held_.clear();
   session_ = 2;
   EXPECT_THAT(Ask("a", 1), ElementsAre(0));
-  EXPECT_TRUE(orders_.tasks[0].isolate);
   EXPECT_THAT(book_->OnReport(now_, old).refusal, HasSubstr("started again"));
 }
 
@@ -148,7 +133,6 @@ TEST_F(BagBookTest, NeedsVotesForAnErrorAndFromNodes) {
   Ask("liar", 1);
   Finish("liar", 0, "no", Kind::kThrew);
   Ask("a", 1);
-  EXPECT_TRUE(orders_.isolate_all);
   Finish("a", 0, "r");
   EXPECT_EQ(EndOf(0), "open");
 }

@@ -8,7 +8,7 @@
 namespace troupe::bag_book_test {
 namespace {
 
-TEST_F(BagBookTest, GivesAStragglerOneIsolatedCopyAndTakesTheFirstResult) {
+TEST_F(BagBookTest, GivesAStragglerOneCopyAndTakesTheFirstResult) {
   Open({}, 2);
   Ask("a", 2);
   now_ += absl::Seconds(10);
@@ -19,7 +19,6 @@ TEST_F(BagBookTest, GivesAStragglerOneIsolatedCopyAndTakesTheFirstResult) {
   now_ += absl::Seconds(1);
   EXPECT_THAT(Ask("a", 1), IsEmpty());
   EXPECT_THAT(Ask("b", 1), ElementsAre(1));
-  EXPECT_TRUE(orders_.tasks[0].isolate);
   EXPECT_THAT(Ask("c", 1), IsEmpty());
   Finish("b", 1, "first");
   EXPECT_EQ(book_->OnReport(now_, ReportOf("a", 0)).dropped.size(), 1);

@@ -46,10 +46,8 @@ class Grid {
   }
   ~Grid() { volunteers.clear(); }
 
-  // Opens the bag and adds one task for each element of `work`. The tasks run in the node's own
-  // process (`isolate` is off), so that a task can crash its node.
+  // Opens the bag and adds one task for each element of `work`.
   void Fill(BagOptions options, const std::vector<Work>& work) {
-    options.isolate = false;
     cluster->Await(bag->Open(options));
     cluster->Await(bag->Add(0, work));
   }
@@ -106,11 +104,9 @@ class Grid {
   // down. So the count is odd during such a fault.
   std::map<std::string, uint64_t> disturbances;
   std::set<uint64_t> started_in_vain;  // Tasks that started again although their worker was well.
-  std::vector<std::string> crashed;    // The nodes that tasks have killed.
   std::set<std::string> childless;     // The nodes that cannot start child processes.
   int failed_starts = 0;
   std::shared_ptr<int> children = std::make_shared<int>();  // Each child has a copy.
-  int child_runs = 0;
   int stopped_runs = 0;
   std::optional<sim::Cluster> cluster;
   std::optional<Bag> bag;
@@ -124,7 +120,6 @@ class Grid {
         ++grid.failed_starts;
         return {RunOutcome::Kind::kUnable, "no memory"};
       }
-      ++grid.child_runs;
       const Work work = FromBytes<Work>(in);
       if (work.kind != Work::kCrashes) {
         return RunTask(grid.program.task_functions(), function, task, in);
@@ -152,11 +147,6 @@ class Grid {
       task.Sleep(absl::Milliseconds(std::min<uint64_t>(left, 100)));
     }
     if (work.kind == Work::kThrows) throw std::runtime_error("no luck");
-    if (work.kind == Work::kCrashes) {
-      crashed.push_back(worker);
-      world().After(absl::ZeroDuration(), [this, worker] { cluster->Kill(worker); });
-      task.Sleep(absl::Hours(1));
-    }
     return ResultOf(task.number());
   }
 };

@@ -12,7 +12,7 @@ TEST(BagSim, MayBeDrivenTwice) {
   Grid grid(1);
   const std::vector<Work> work(5000);
   for (int round = 0; round < 2; ++round) {
-    grid.cluster->Await(grid.bag->Open({.isolate = false}));
+    grid.cluster->Await(grid.bag->Open());
     const auto results = grid.cluster->Await(grid.bag->Map<uint64_t>(work));
     ASSERT_EQ(results.size(), work.size());
     for (uint64_t i = 0; i < work.size(); ++i) {
@@ -20,7 +20,6 @@ TEST(BagSim, MayBeDrivenTwice) {
       ASSERT_EQ(grid.starts[i].size(), 1);
     }
   }
-  EXPECT_EQ(grid.child_runs, 0);
 }
 
 TEST(BagSim, AsksAgainForResultsWhoseLargeAnswerAFailoverHasLost) {
@@ -133,16 +132,15 @@ TEST(BagSim, TasksThatHangWithoutALimitStopNoOtherBag) {
   EXPECT_EQ(grid.cluster->Await(grid.bag->Status()).running, 6);
 }
 
-TEST(BagSim, BlamesNobodyWhenANodeLeaves) {
+TEST(BagSim, FailsNoTaskWhenANodeLeaves) {
   Grid grid(1, {"a", "b", "c", "d"});
   grid.Fill({}, std::vector<Work>(40, {2000}));
   grid.cluster->Run(absl::Seconds(3));
   grid.cluster->Leave("b");
   EXPECT_THAT(grid.Collect(40), ElementsAre());
-  EXPECT_EQ(grid.child_runs, 0);
 }
 
-TEST(BagSim, TasksThatCrashKillOneNodeAndFailAlone) {
+TEST(BagSim, TasksThatCrashFailAlone) {
   for (const uint64_t seed : SeedsOr(1, 6)) {
     SCOPED_TRACE(seed);
     Grid grid(seed);
@@ -152,16 +150,7 @@ TEST(BagSim, TasksThatCrashKillOneNodeAndFailAlone) {
     work[first].kind = work[last].kind = Work::kCrashes;
     grid.Fill({}, work);
     EXPECT_THAT(grid.Collect(work.size()), ElementsAre(first, last));
-    EXPECT_EQ(grid.crashed.size(), 1);
   }
-}
-
-TEST(BagSim, TheCopyOfASlowTaskThatCrashesKillsNoNode) {
-  Grid grid(1);
-  grid.Fill({}, {{10}, {10}, {5000, Work::kCrashes}});
-  EXPECT_THAT(grid.Collect(3), ElementsAre(2));
-  grid.cluster->Run(absl::Seconds(10));
-  EXPECT_LE(grid.crashed.size(), 1);
 }
 
 TEST(BagSim, OneNodeThatAlwaysThrowsFailsNoTask) {

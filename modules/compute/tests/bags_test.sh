@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bags_test.sh TROUPE PRIMES ODD_TASKS: runs bags in real processes. Counts the primes although a
-# node is killed, and checks that tasks that crash fail. They kill no node, or one without `isolate`.
+# node is killed, and checks that tasks that crash fail. They kill no node.
 # Also tries the permissions that docs/security.md gives to a volunteer.
 set -Eeuo pipefail
 
@@ -23,7 +23,7 @@ has '1397 right'
 has 'task 50 failed after 2 tries on .*: its process (got SIGSEGV|exited with code 1)'
 has 'task 1200 failed after 2 tries on .*: its process got SIGABRT'
 has 'task 1300 failed after 2 tries on .*: its process exited with code 3'
-(($(grep -c ') died: it ' "$work/log") == 1))
+(($(grep -c ') died: it ' "$work/log" || true) == 0))
 
 run --team abort "$odd"
 has '20 failed'
@@ -37,6 +37,7 @@ run --team stop "$odd" "$work/pid"
 has stopped
 run --team jot "$odd" "$work/jots"
 has jotted
+(($(wc -c <"$work/jots.stream") >= 10))
 
 "$command" certs "$work/certs" >/dev/null
 "$command" certs "$work/certs" --client ann >/dev/null

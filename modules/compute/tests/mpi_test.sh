@@ -63,7 +63,7 @@ build 'MPI_Finalize(); __builtin_abort()' troupe-mpicc -xc
 fails 'after MPI_Finalize(), rank 0' troupe run -n 1 ./a.out
 troupe-mpicc "$here/mpi/diary.c" -o diary
 troupe run -n 1 ./diary
-[[ $(sort -nu steps) == "$(seq 10)" ]]
+[[ $(<steps) == "$(seq 10)" ]]
 fails 'the numbers of saved steps must rise' troupe run -n 1 ./diary late
 build 'int64_t step; MPIX_Restore(&step); MPIX_Protect(0, x, 4); MPIX_Save(1)' troupe-mpicc -xc
 [[ $(./a.out 2>&1) == *"unless it protects each id before MPIX_Restore()"* ]]

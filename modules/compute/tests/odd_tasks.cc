@@ -22,7 +22,6 @@ std::vector<uint64_t> NumbersBelow(uint64_t count) {
   return numbers;
 }
 
-// The three bad tasks are far apart, so the first crash is known before the next bad task starts.
 uint64_t SquareOrCrash(TaskContext& task, uint64_t number) {
   task.Sleep(absl::Milliseconds(10));
   if (number == 50) std::raise(SIGSEGV);
@@ -33,7 +32,7 @@ uint64_t SquareOrCrash(TaskContext& task, uint64_t number) {
 
 void RunCrashingTasks(Rank& me) {
   const Bag bag(me.client(), "square");
-  me.Wait(bag.Open({.isolate = false}));
+  me.Wait(bag.Open());
   me.Wait(bag.Add(0, NumbersBelow(1400)));
   uint64_t right = 0;
   for (uint64_t cursor = 0; cursor < 1400;) {
@@ -104,7 +103,9 @@ void StopBusyTask(Rank& me) {
 // Writes into the file that `common` names, and keeps it open.
 uint64_t Jot(TaskContext& task, uint64_t number) {
   static std::FILE* const file = std::fopen(task.common().c_str(), "a");
+  static std::ofstream stream(task.common() + ".stream", std::ios::app);  // Flushes only at exit.
   std::fputs("x", file);
+  stream << "x";
   return number;
 }
 

@@ -40,13 +40,13 @@ void Simulate(Rank& me, uint64_t steps, Witness& witness) {
   }
   for (const uint64_t first = step; step < steps; ++step) {
     Halo left;
-    me.Exchange((me.index() + 1) % me.size(), Halo{me.restarts(), step, cells.back()},
-                (me.index() + me.size() - 1) % me.size(), left);
+    Wire(me).Send((me.index() + 1) % me.size(), Halo{me.restarts(), step, cells.back()});
+    Wire(me).Receive((me.index() + me.size() - 1) % me.size(), left);
     EXPECT_EQ(left.run, me.restarts()) << "a message of another run";
     EXPECT_EQ(left.step, step);
     double sum = left.value;
     for (double& cell : cells) sum += cell = std::sin(3 * cell + sum);
-    me.AllReduce(sum, kSum);
+    Wire(me).Sum(sum);
     cells[0] += sum;
     if (step == first) ++witness.working[me.restarts()];
     me.Sleep(absl::Milliseconds(40));
@@ -85,6 +85,25 @@ TEST(TeamFaults, AllRanksWorkAgainWithinHalfASecondAfterAKill) {
   }
 }
 
+TEST(TeamFaults, RanksLeaveANodeThatDrainsWithoutRepeatingAStep) {
+  std::vector<uint64_t> done;
+  TeamWorld world([&](Rank& me) {
+    int unused = 0;
+    for (uint64_t step = me.Restore(unused).value_or(0); step < 4; me.Save(++step, unused)) {
+      me.Sleep(absl::Seconds(5));
+      Wire(me).Barrier();
+      if (me.index() == 0) done.push_back(step);
+    }
+  });
+  world.Start({.ranks = 3});
+  world.cluster.Run(absl::Seconds(7));
+  world.cluster.Leave("b");
+  const TeamStatus end = world.Wait();
+  EXPECT_EQ(end.restored_step, 2u);
+  EXPECT_THAT(end.restart_reason, HasSubstr("leave node b"));
+  EXPECT_THAT(done, ::testing::ElementsAre(0, 1, 2, 3));
+}
+
 TEST(TeamFaults, TheDeathOfANodeWithoutRanksRestartsNobody) {
   for (const char* victim : {"b", "c"}) {
     Simulation run(60);
@@ -105,11 +124,11 @@ TEST(TeamFaults, ATeamGoesOnIfAllNodesWithItsRanksDie) {
   EXPECT_GE(run.witness.restored[1], 10u);
 }
 
-TEST(TeamFaults, WithThreeReplicasATeamSurvivesTwoDeathsAtOnce) {
+TEST(TeamFaults, OnFiveNodesATeamSurvivesTwoDeathsAtOnce) {
   const auto expected = WithoutFaults(60, 10);
   for (const char* second : {"b", "c", "d", "e"}) {
     Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
-    run.world.Start({.ranks = 10, .replicas = 3});
+    run.world.Start({.ranks = 10});
     run.world.cluster.Run(absl::Seconds(1));
     run.world.cluster.Kill("a");
     run.world.cluster.Kill(second);
@@ -122,7 +141,7 @@ TEST(TeamFaults, WithThreeReplicasATeamSurvivesTwoDeathsAtOnce) {
 TEST(TeamFaults, ATeamWhoseSavedStepIsLostStartsFromTheBeginningAndSaysSo) {
   const auto expected = WithoutFaults(60, 30);
   Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
-  run.world.Start({.ranks = 30});
+  run.world.Start({.ranks = 30, .replicas = 2});
   run.world.cluster.Run(absl::Seconds(1));
   run.world.cluster.Kill("a");
   run.world.cluster.Kill("b");
@@ -178,7 +197,7 @@ TEST(TeamFaults, AnOldTeamWaitsForTheNodesWithItsSavedStep) {
         me.Sleep(absl::Hours(1));
       },
       {.nodes = {"a", "b", "c", "d", "e"}});
-  world.Start({.ranks = 30});
+  world.Start({.ranks = 30, .replicas = 2});
   world.cluster.Run(absl::Seconds(200));
   for (const char* node : {"a", "b"}) world.cluster.Isolate(node);
   world.cluster.Run(absl::Seconds(10));
@@ -188,7 +207,7 @@ TEST(TeamFaults, AnOldTeamWaitsForTheNodesWithItsSavedStep) {
 }
 
 TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
-  TeamWorld world([](Rank& me) { me.Barrier(); });
+  TeamWorld world([](Rank& me) { Wire(me).Barrier(); });
   sim::Cluster& cluster = world.cluster;
   cluster.Isolate("a");
   cluster.Pause("b");
@@ -203,7 +222,7 @@ TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
 }
 
 TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
-  TeamWorld world([](Rank& me) { me.Barrier(); });
+  TeamWorld world([](Rank& me) { Wire(me).Barrier(); });
   sim::Cluster& cluster = world.cluster;
   const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, {1, 2}};
   Host& stranger = ClientAccess(cluster.AddClient("stranger")).host();
@@ -225,7 +244,8 @@ TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
 
 TEST(TeamFaults, AStrangerWhoKnowsTheTeamCannotDialAsARank) {
   TeamWorld world([](Rank& me) {
-    if (me.index() < 2) me.Probe(1 - me.index(), 0);  // Waits for ever. Rank 2 never dials.
+    if (me.index() < 2)
+      Wire(me).messenger.Probe({1 - me.index()});  // Waits for ever. Rank 2 never dials.
   });
   sim::Cluster& cluster = world.cluster;
   world.Start({.ranks = 3});
@@ -282,7 +302,7 @@ TEST(TeamFaults, ARankThatCatchesEverythingStillEnds) {
       me.Sleep(absl::Hours(1));
     } catch (...) {
     }
-    me.Barrier();
+    Wire(me).Barrier();
     ADD_FAILURE() << "the rank goes on";
   });
   world.Start({.ranks = 3});

@@ -9,7 +9,7 @@ namespace troupe::team_restart_test {
 
 void Meet(Rank& me) {
   for (int i = 0; i < 100; ++i) {
-    me.Barrier();
+    Wire(me).Barrier();
     me.Sleep(absl::Milliseconds(20));
   }
 }

@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 void Count(Rank& me) {
   std::vector<uint64_t> sums(1, me.index());
   for (uint64_t step = me.Restore(sums).value_or(0) + 1; step <= 6; ++step) {
-    me.Barrier();
+    Wire(me).Barrier();
     me.Sleep(absl::Seconds(1));
     sums[0] += step;
     me.Save(step, sums);
@@ -48,7 +48,7 @@ struct TeamSaveDir : testing::Test {
   }
 
   const std::string dir = absl::StrCat(testing::TempDir(), "/save_dir", ::getpid());
-  TeamOptions options{.ranks = 3, .save_dir = dir};
+  TeamOptions options{.ranks = 3, .save_dir = dir, .resume = true};
 };
 
 TEST_F(TeamSaveDir, TheNextRunGoesOnAndLeavesNothingWhenItFinishes) {
@@ -59,6 +59,17 @@ TEST_F(TeamSaveDir, TheNextRunGoesOnAndLeavesNothingWhenItFinishes) {
   EXPECT_EQ(end.restarts, 0);
   EXPECT_EQ(end.warning, "");
   EXPECT_TRUE(fs::is_empty(dir));
+}
+
+TEST_F(TeamSaveDir, ATeamThatIsStoppedLeavesItsNextStep) {
+  {
+    TeamWorld world(Count);
+    RunToStep(2, world);
+    world.cluster.Await(world.team.StopAfterNextStep());
+    world.cluster.Run(absl::Seconds(3));
+    EXPECT_EQ(world.Status().error, "it was stopped after step 3");
+  }
+  EXPECT_EQ(TeamWorld(Count).Run(options).restored_step, 3u);
 }
 
 TEST_F(TeamSaveDir, ADamagedStepGivesWayToTheOneBefore) {
@@ -74,7 +85,10 @@ TEST_F(TeamSaveDir, RefusesTheStepsOfAnotherRunAndADirectoryThatIsNotShared) {
   TeamWorld world(Count);
   EXPECT_THAT(world.ErrorOf({.ranks = 2, .save_dir = dir}), HasSubstr("with 3 ranks, not 2"));
   EXPECT_THAT(world.ErrorOf({.ranks = 3, .arguments = {"x"}, .save_dir = dir}),
-              HasSubstr("another program or other arguments"));
+              HasSubstr("another executable or other arguments"));
+  EXPECT_THAT(world.ErrorOf({.ranks = 3, .save_dir = dir, .resume = true, .build = 7}),
+              HasSubstr("another executable"));
+  EXPECT_THAT(world.ErrorOf({.ranks = 3, .save_dir = dir}), HasSubstr("add --resume"));
   EXPECT_THAT(world.ErrorOf({.save_dir = dir + "x"}), HasSubstr("is not shared"));
   EXPECT_EQ(world.Run(options).restored_step, 1u);
 }
@@ -82,6 +96,8 @@ TEST_F(TeamSaveDir, RefusesTheStepsOfAnotherRunAndADirectoryThatIsNotShared) {
 TEST_F(TeamSaveDir, HasTheStepOfWhichAllReplicasHaveDied) {
   TeamWorld world(Count, {.nodes = {"a", "b", "c", "d", "e"}});
   options.ranks = 30;
+  options.replicas = 2;
+  options.resume = false;
   RunToStep(2, world);
   for (const char* node : {"a", "b"}) world.cluster.Kill(node);
   world.cluster.Run(absl::Seconds(1));

@@ -53,6 +53,15 @@ TEST(TeamState, ASecondCrashOfARankAtOneStepFailsTheTeam) {
   EXPECT_EQ(crew.team.Status().exit_code, 139);
 }
 
+TEST(TeamState, OnlyAProgramThatAsksForItsStepStartsAgainIfTheOptionsSaySo) {
+  for (const bool asks : {false, true}) {
+    Crew crew({.restart_without_checkpoints = false});
+    crew.Tell({.uses_checkpoints = asks});
+    crew.Interrupt();
+    EXPECT_EQ(crew.team.running(), asks);
+  }
+}
+
 TEST(TeamState, AProgramThatCrashesAfterEachSaveFails) {
   Crew crew({.restarts_max = 3});
   for (int i = 0; i < 4; ++i) {

@@ -9,13 +9,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../../tests/work_directory.sh"
 pids=() # `troupe run` ends its nodes by itself.
 trap 'echo "failed: $BASH_COMMAND" >&2; tail -n 20 "$work/log" >&2' ERR
 
-# check PROGRAM[:TEAM] RANKS STEP PAUSE [ARGUMENT]...: the kill comes when STEP is saved. PAUSE is
+# check PROGRAM RANKS STEP PAUSE [ARGUMENT]...: the kill comes when STEP is saved. PAUSE is
 # such that the rest of the run takes most of a second.
 check() {
-  local name=$1 program=$bin/troupe-${1%:*} ranks=$2 step=$3 pause=$4
+  local name=$1 program=$bin/troupe-$1 ranks=$2 step=$3 pause=$4
   shift 4
   local run=("$command" run -n "$ranks") calm killed
-  [[ $name != *:* ]] || run+=(--team "${name#*:}")
   calm=$("${run[@]}" "$program" "$@" --picture "$work/calm.svg" 2>"$work/log")
   [[ $calm == *' = '* ]]
   # On a busy machine, the team may finish before the kill. Then it gets longer pauses.
@@ -48,11 +47,11 @@ check is 7 3 80
 check cg 6 4 50
 check mg 7 1 200
 check ft 5 2 150
-check learning:digits 3 60 50 --data "$data/digits.csv"
-check learning:kmeans 8 1 300 --data "$data/iris.csv"
+check digits 3 60 50 --data "$data/digits.csv"
+check kmeans 8 1 300 --data "$data/iris.csv"
 
 # A wrong result fails the team.
 sed '1s/^5.1/5.2/' "$data/iris.csv" >"$work/other.csv"
-refuses 'wrong result: sum of squares' --team kmeans "$bin/troupe-learning" --data "$work/other.csv"
+refuses 'wrong result: sum of squares' "$bin/troupe-kmeans" --data "$work/other.csv"
 refuses "got '--pause soon'" "$bin/troupe-heat" --pause soon
-refuses 'iris.csv:1: expected a line of 65 numbers' "$bin/troupe-learning" --data "$data/iris.csv"
+refuses 'iris.csv:1: expected a line of 65 numbers' "$bin/troupe-digits" --data "$data/iris.csv"

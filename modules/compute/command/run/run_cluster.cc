@@ -25,6 +25,8 @@ constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the
 constexpr int kRunStartsMax = 10;
 // A lost cluster starts again without the machines that take longer. They may join later.
 constexpr absl::Duration kStragglerLimit = absl::Seconds(3);
+// A scheduler that ends a job signals its processes within this time.
+constexpr auto kNoticeSpread = 250 * kj::MILLISECONDS;
 
 std::vector<std::string> NamesIn(const RunPlan& plan) {
   std::vector<std::string> names;
@@ -119,6 +121,8 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
     if (formed_) console_.Say(absl::StrCat(Named(index), " starts again: pid ", node.pid));
   } else if (message.kind == KeeperMessage::kDied) {
     OnNodeEnded(index, std::atoi(message.field(0).c_str()));
+  } else if (message.kind == KeeperMessage::kNotice) {
+    OnNotice(index);
   } else if (message.kind == KeeperMessage::kWantsInput) {
     const std::string offset = message.field(0);
     input_.Ask(index, std::strtoull(offset.c_str(), nullptr, 10),
@@ -137,8 +141,25 @@ void RunCluster::OnInput(size_t node, const std::string& offset,
   }
 }
 
+void RunCluster::OnNotice(size_t index) {
+  Node& node = nodes_[index];
+  if (!node.started || std::exchange(node.has_notice, true)) return;
+  if (!formed_) return node.link->Send({KeeperMessage::kKill});
+  restarts_->add(host_.timer().afterDelay(kNoticeSpread).then([this, index] {
+    if (std::ranges::all_of(nodes_,
+                            [](const Node& one) { return one.has_notice || !one.started; }) &&
+        std::ranges::any_of(nodes_, &Node::has_notice)) {
+      has_notice_ = true;
+    }
+    if (has_notice_ || !nodes_[index].has_notice) return;
+    console_.Say(Named(index) + " has got SIGTERM, and leaves after the team's next saved step");
+    nodes_[index].link->Send({KeeperMessage::kLeave});
+  }));
+}
+
 void RunCluster::OnNodeEnded(size_t index, int status) {
   const Node& node = nodes_[index];
+  if (node.has_notice && status == 0) return OnDeath(index, "has left", Cause::kKilled);
   std::string what = absl::StrCat("(pid ", node.pid, ") died: it ", HowItEnded(status));
   // Once a node listens, it handles SIGTERM and SIGINT by exiting with code 0. So this exit code
   // also counts as a kill.
@@ -171,7 +192,7 @@ void RunCluster::OnClosed(size_t index, int status, const std::string& why) {
 void RunCluster::OnDeath(size_t index, const std::string& what, Cause cause) {
   Node& node = nodes_[index];
   const bool ran = !std::exchange(node.pid, "").empty();
-  node.started = node.wanted = node.joined = node.killed = false;
+  node.started = node.wanted = node.joined = node.killed = node.has_notice = false;
   const std::string text = absl::StrCat(Named(index), " ", what);
   const bool away = roster_.IsAway(index);
   if (!away && (formed_ || last_death_.empty())) {
@@ -232,6 +253,12 @@ void RunCluster::SignalRanks(int signal) {
   }
   for (const Node& node : nodes_) {
     if (node.started) node.link->Send({KeeperMessage::kSignal, {absl::StrCat(signal)}});
+  }
+}
+
+void RunCluster::Tidy() {
+  for (const Node& node : nodes_) {
+    if (node.link != nullptr) node.link->Send({KeeperMessage::kTidy});
   }
 }
 

@@ -44,6 +44,12 @@ class RunCluster {
   // Passes the signal to the ranks that run now. Only a command gets signals, because the nodes of
   // a troupe::Program have other children, too.
   void SignalRanks(int signal);
+  // The whole run has notice if the launcher, or every node, has got SIGTERM.
+  void GiveNotice() { has_notice_ = true; }
+  bool has_notice() const { return has_notice_; }
+  bool formed() const { return formed_; }
+  // Lets the keepers remove the journals of named files when they end.
+  void Tidy();
   // Passes SIGTERM on, and resolves after a short grace. Then this object can only be destroyed.
   kj::Promise<void> Terminate();
 
@@ -70,14 +76,15 @@ class RunCluster {
     bool ready = false;                // True if the present keeper has reserved `address`.
     std::string address;
     int cores = 0;
-    std::string pid;       // Empty while the node does not run.
-    bool started = false;  // True from the order to start the node until the node's death.
-    bool listens = false;  // True if the launcher has reached the port of the present process.
-    bool resting = false;  // True from the node's death until its next start.
-    bool wanted = false;   // True if the node is to start as soon as its keeper is ready.
-    bool joined = false;   // True once the keeper was told that the present process is a member.
-    bool killed = false;   // True between KillNode() and the notice of the death.
-    std::string failure;   // Why the keeper has ended, in its own words.
+    std::string pid;          // Empty while the node does not run.
+    bool started = false;     // True from the order to start the node until the node's death.
+    bool listens = false;     // True if the launcher has reached the port of the present process.
+    bool resting = false;     // True from the node's death until its next start.
+    bool wanted = false;      // True if the node is to start as soon as its keeper is ready.
+    bool joined = false;      // True once the keeper was told that the present process is a member.
+    bool killed = false;      // True between KillNode() and the notice of the death.
+    bool has_notice = false;  // True if the present process or its keeper has got SIGTERM.
+    std::string failure;      // Why the keeper has ended, in its own words.
   };
 
   enum class Cause : uint8_t { kKilled, kOwnFault };  // Of a death.
@@ -103,6 +110,7 @@ class RunCluster {
   void OnMessage(size_t node, const KeeperMessage& message);
   void OnInput(size_t node, const std::string& offset, const absl::StatusOr<std::string>& piece);
   void OnClosed(size_t node, int status, const std::string& why);
+  void OnNotice(size_t node);
   void OnNodeEnded(size_t node, int status);
   void OnDeath(size_t node, const std::string& what, Cause cause = Cause::kOwnFault);
   void OnMap();
@@ -120,6 +128,7 @@ class RunCluster {
   int clusters_ = 0;  // How many have formed so far.
   std::string cluster_name_ = "troupe";
   bool formed_ = false;
+  bool has_notice_ = false;
   size_t deaths_ = 0;
   // The description and the cause of the latest death of a node. While the cluster is still
   // forming, they keep the first death, because that death makes the start fail.

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <filesystem>
 #include <iostream>
+#include <random>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -16,6 +17,7 @@
 #include "run_program.h"
 #include "run_team.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/read_file.h"
 #include "troupe/runtime/uv_machine.h"
@@ -80,34 +82,52 @@ constexpr std::array kUserSignals = {SIGUSR1, SIGUSR2};
 std::atomic<bool> signal_has_arrived[NSIG];
 void NoteUserSignal(int signal) { signal_has_arrived[signal] = true; }
 
-// Never resolves. UvMachine::OnSignal() does not fit: a second signal could end this process.
-Task<TeamStatus> ForwardUserSignals(Host& host, RunCluster& cluster) {
-  for (const int signal : kUserSignals) std::signal(signal, NoteUserSignal);
-  while (true) {
-    co_await host.timer().afterDelay(250 * kj::MILLISECONDS);
+// Resolves when the run has notice of its end, and cannot save a step or has had time enough for
+// one. UvMachine::OnSignal() does not fit, because a second signal could end this process.
+Task<TeamStatus> FollowSignals(Host& host, const RunOptions& options, RunCluster& cluster,
+                               Console& console) {
+  for (const int signal : {SIGUSR1, SIGUSR2, SIGTERM}) std::signal(signal, NoteUserSignal);
+  while (!cluster.has_notice()) {
+    co_await host.timer().afterDelay(50 * kj::MILLISECONDS);
     for (const int signal : kUserSignals) {
       if (signal_has_arrived[signal].exchange(false)) cluster.SignalRanks(signal);
     }
+    if (signal_has_arrived[SIGTERM]) cluster.GiveNotice();
   }
+  if (options.team.save_dir.empty() || !cluster.formed()) co_return TeamStatus();
+  co_await host.timer().afterDelay(ToKj(options.grace));
+  console.Say("no step was saved within " + absl::FormatDuration(options.grace) + " (--grace)");
+  co_return TeamStatus();
 }
 
 // Runs the program on a new cluster, waits until all nodes have ended, and returns the team's last
-// status. If SIGINT or SIGTERM interrupts the run, sets `signal` and returns an empty status.
+// status. Sets `signal` if SIGINT or SIGTERM has ended the run.
 TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int& signal) {
+  using State = TeamStatus::State;
   SetStandardErrorLogLevel(LogLevel::kError);
   auto machine = ValueOrThrow(
       UvMachine::Create({.node = "troupe", .certificates = AddCertificates(options, plan)}));
   // SIGHUP is not handled, so that nohup works. If SIGHUP ends this process, the nodes' parent
   // processes (the keepers) notice that and kill the nodes.
-  auto interrupted = machine->OnSignal({SIGINT, SIGTERM}).then([&signal](int number) {
+  auto interrupted = machine->OnSignal({SIGINT}).then([&signal](int number) {
     signal = number;
     return TeamStatus();
   });
   RunCluster cluster(machine->control(), options, std::move(plan), console);
-  TeamStatus end = interrupted.exclusiveJoin(ForwardUserSignals(machine->control(), cluster))
-                       .exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
-                       .wait(machine->wait_scope());
-  if (signal == SIGTERM) cluster.Terminate().wait(machine->wait_scope());
+  TeamStatus end =
+      interrupted.exclusiveJoin(FollowSignals(machine->control(), options, cluster, console))
+          .exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
+          .wait(machine->wait_scope());
+  const bool has_ended = end.state == State::kFinished || end.state == State::kFailed;
+  // A run that can be resumed needs its journals.
+  if (options.team.save_dir.empty() || (has_ended && end.exit_code == 0)) cluster.Tidy();
+  if (signal != 0 || !cluster.has_notice()) return end;
+  if (!has_ended) cluster.Terminate().wait(machine->wait_scope());
+  if (end.exit_code == kStoppedExitCode) {
+    console.Say(absl::StrCat("the team has stopped after step ", end.saved_step.value_or(0),
+                             "; the same command with --resume goes on"));
+  }
+  if (!has_ended || end.exit_code == kStoppedExitCode) signal = SIGTERM;
   return end;
 }
 
@@ -154,6 +174,9 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   if (auto made = PrepareDirectories(*options, here); !made.ok()) return RefuseArguments(made);
   options = ResolveProgram(*std::move(options), here);
   if (!options.ok()) return RefuseArguments(options.status());
+  InspectProgram(*options, here);
+  std::random_device random;
+  options->team.run = uint64_t{random()} << 32 | random() | 1;
   auto plan = PlanRun(*options, here);
   if (!plan.ok()) return RefuseArguments(plan.status());
   // If standard input, output or error is closed, opens /dev/null in its place. Otherwise a pipe
@@ -167,6 +190,7 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   int signal = 0;
   const TeamStatus end = Launch(*options, *std::move(plan), console, signal);
   if (signal == 0) return Conclude(end, console);
+  std::signal(signal, SIG_DFL);
   std::raise(signal);  // So the shell knows that the run was interrupted.
   return 1;
 }

@@ -57,7 +57,7 @@ std::optional<Executable> ReadExecutable(const std::string& path) {
   }
   const kj::AutoCloseFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   const auto header = ReadElfTable<Elf64_Ehdr>(file, 0, sizeof(Elf64_Ehdr));
-  Executable found;
+  Executable found{.path = path};
   if (header.empty() || std::memcmp(header[0].e_ident, ELFMAG, SELFMAG) != 0) return found;
   const auto segments =
       ReadElfTable<Elf64_Phdr>(file, header[0].e_phoff, header[0].e_phnum * sizeof(Elf64_Phdr));

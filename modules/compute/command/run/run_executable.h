@@ -12,6 +12,7 @@ namespace troupe {
 struct Executable {
   bool is_node = false;                     // True if it has the note that Program::Run() leaves.
   std::vector<std::string> libraries = {};  // The shared libraries that it names.
+  std::string path = "";
 };
 
 // Returns nothing unless `path` is a file that may be executed. Of a script, nothing is learned.

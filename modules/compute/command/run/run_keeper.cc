@@ -3,15 +3,18 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <utility>
 
@@ -21,6 +24,9 @@
 #include "run_port.h"
 #include "run_process.h"
 #include "troupe/actors/names/setting_values.h"
+#include "troupe/compute/node/keeper_notice.h"
+#include "troupe/compute/os/twin_process.h"
+#include "troupe/compute/ranks/node_channel.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {
@@ -40,7 +46,8 @@ kj::AutoCloseFd OpenSignals() {
   std::signal(SIGCHLD, SIG_DFL);
   sigset_t signals;
   ::sigemptyset(&signals);
-  for (int signal : {SIGCHLD, SIGTERM, SIGINT, SIGHUP}) ::sigaddset(&signals, signal);
+  for (int signal : {SIGCHLD, SIGTERM, SIGINT, SIGHUP, kNoticeSignal})
+    ::sigaddset(&signals, signal);
   ::sigprocmask(SIG_BLOCK, &signals, nullptr);
   return kj::AutoCloseFd(::signalfd(-1, &signals, SFD_CLOEXEC));
 }
@@ -76,14 +83,52 @@ class SecretDirectory {
   std::string path_;
 };
 
+// The journals that the ranks of this machine keep beside their named files (mpi/file_journal.h).
+// Each rank appends their paths to a file in the keeper's memory.
+class JournalList {
+ public:
+  const std::string& path() const { return path_; }
+
+  void RemoveJournals() const {
+    std::ifstream list(path_);
+    for (std::string entry; std::getline(list, entry, '\0');) {
+      const std::filesystem::path journal = entry;
+      if (!journal.filename().string().starts_with(kJournalPrefix)) continue;
+      // If the run has failed before its restore, this folder has the only copy of a file.
+      std::error_code error;
+      std::filesystem::remove(journal / "kept", error);
+      if (error) continue;
+      // Other keepers remove the same journal, which may make a try fail.
+      for (int tries = 0; tries < 3; ++tries) std::filesystem::remove_all(journal, error);
+    }
+  }
+
+ private:
+  const kj::AutoCloseFd file_{::memfd_create("journals", MFD_CLOEXEC)};
+  const std::string path_ = absl::StrCat("/proc/", ::getpid(), "/fd/", file_.get());
+};
+
+// For a process that is not a child of this one. Its parent may be stopped, and so leave a zombie.
+bool IsRunning(pid_t process) {
+  std::ifstream file(absl::StrCat("/proc/", process, "/stat"));
+  std::string line;
+  return std::getline(file, line) && line.compare(line.rfind(')'), 3, ") Z") != 0;
+}
+
 class Keeper {
  public:
   void Run() {
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // We inherit the processes that the node leaves behind.
     unsent_ = "\n";                      // Ends the last line of a login script.
     Send({KeeperMessage::kHello, {kKeeperVersion}});
+    ::setenv(kKeeperPidVariable, absl::StrCat(::getpid()).c_str(), 1);
+    ::setenv(kJournalListVariable, journals_.path().c_str(), 1);
     while (Flush() && !ending_ && orders_.fd() >= 0) Step();
-    if (node_ != 0) EndNode();
+    if (node_ != 0) {
+      LetTasksExit();
+      EndNode();
+    }
+    if (tidies_) journals_.RemoveJournals();
     Flush();
   }
 
@@ -119,10 +164,15 @@ class Keeper {
   void OnSignal() {
     signalfd_siginfo signal;
     if (::read(signals_, &signal, sizeof signal) != sizeof signal) return;
-    if (signal.ssi_signo != SIGCHLD) {
+    const int number = static_cast<int>(signal.ssi_signo);
+    if (number == kNoticeSignal || (number == SIGTERM && node_ != 0)) {
+      ends_with_node_ |= number == SIGTERM;
+      Send({KeeperMessage::kNotice});
+    } else if (number != SIGCHLD) {
       ending_ = true;
     } else if (node_ != 0 && HasEnded(node_)) {
       Send({KeeperMessage::kDied, {std::to_string(EndNode())}});
+      ending_ |= ends_with_node_;
     } else {
       for (const pid_t orphan : ChildrenOf(::getpid())) {
         if (orphan != node_) ::waitpid(orphan, nullptr, WNOHANG);
@@ -150,6 +200,10 @@ class Keeper {
       directory_.Remove();
     } else if (order.kind == KeeperMessage::kKill && node_ != 0) {
       ::kill(-node_, SIGKILL);
+    } else if (order.kind == KeeperMessage::kLeave && node_ != 0) {
+      ::kill(node_, SIGINT);  // It would pass SIGTERM back to us.
+    } else if (order.kind == KeeperMessage::kTidy) {
+      tidies_ = true;
     } else if (order.kind == KeeperMessage::kSignal && node_ != 0) {
       SignalRanks(std::atoi(order.field(0).c_str()));
     }
@@ -160,6 +214,24 @@ class Keeper {
     // The run ends. The node must not start a rank again, nor kill one because another has ended.
     if (signal == SIGTERM) StopNode();
     for (const pid_t rank : ChildrenOf(node_)) ::kill(-rank, signal);
+  }
+
+  // The processes of tasks may still have output in their buffers. Any rank dies of the signal.
+  void LetTasksExit() {
+    if (ChildrenOf(node_).empty()) return;
+    StopNode();
+    const std::vector<pid_t> children = ChildrenOf(node_);
+    for (const pid_t child : children) ::kill(child, kTwinExitSignal);
+    for (int ms = 0; ms < kTwinExitLimitMs && std::ranges::any_of(children, IsRunning); ++ms) {
+      if (ms % 1000 == 0) Send({KeeperMessage::kAlive});
+      for (LineReader* reader : {&output_, &errors_}) {
+        pollfd file{reader->fd(), POLLIN, 0};
+        if (::poll(&file, 1, 0) <= 0) continue;
+        reader->Read(Forward(reader == &output_ ? KeeperMessage::kOutput : KeeperMessage::kErrors));
+      }
+      Flush();
+      ::usleep(1000);
+    }
   }
 
   // Its other threads go on until the one that gets the signal has had the processor.
@@ -218,6 +290,9 @@ class Keeper {
   LineReader orders_{kj::AutoCloseFd(STDIN_FILENO), kKeeperMessageBytesMax};
   std::string unsent_;
   bool ending_ = false;
+  bool ends_with_node_ = false;  // The keeper itself has got SIGTERM.
+  bool tidies_ = false;
+  const JournalList journals_;
   kj::AutoCloseFd port_;
   std::string address_;
   std::map<std::string, std::string> certificates_;

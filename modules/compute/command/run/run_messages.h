@@ -15,7 +15,7 @@ namespace troupe {
 // A longer line of a node's output is forwarded in pieces.
 inline constexpr size_t kOutputLineBytesMax = 64 * 1024;
 inline constexpr size_t kKeeperMessageBytesMax = 8 * kOutputLineBytesMax;
-inline constexpr char kKeeperVersion[] = "2";
+inline constexpr char kKeeperVersion[] = "3";
 
 struct KeeperMessage {
   // The kinds of messages from the launcher to the keeper. Words in capitals name the fields.
@@ -29,7 +29,10 @@ struct KeeperMessage {
   static constexpr char kStart[] = "start";              // PROGRAM, ARGUMENT...: start the node.
   static constexpr char kJoined[] = "joined";            // The node has read its certificates.
   static constexpr char kKill[] = "kill";                // Send SIGKILL to the node.
-  static constexpr char kSignal[] = "signal";            // NUMBER: for the node's children.
+  static constexpr char kLeave[] = "leave";              // Let the node drain and exit.
+  static constexpr char kTidy[] =
+      "tidy";  // The run is over for good: remove its journals of files.
+  static constexpr char kSignal[] = "signal";  // NUMBER: for the node's children.
   static constexpr char kInput[] = "in";  // OFFSET, TEXT: answers kWantsInput. Empty at the end.
 
   // From the keeper to the launcher:
@@ -40,6 +43,7 @@ struct KeeperMessage {
   static constexpr char kErrors[] = "err";           // TEXT: from the node's standard error.
   static constexpr char kWantsInput[] = "want";      // OFFSET in the launcher's standard input.
   static constexpr char kDied[] = "died";            // STATUS of waitpid(): the node has ended.
+  static constexpr char kNotice[] = "notice";        // The keeper or its node has got SIGTERM.
   static constexpr char kFailed[] = "failed";        // WHY: the keeper ends.
   static constexpr char kAlive[] = "alive";          // Makes TCP notice a broken connection.
 

@@ -17,15 +17,17 @@ constexpr int kNodesHereMax = 64;
 constexpr const char* kRunUsage = R"(usage: troupe run [-n RANKS] [FLAG]... PROGRAM [ARGUMENT]...
 
 Runs the ranks of PROGRAM, which is an MPI program, a troupe::Program or any command, with a node
-on each machine. If a rank or a node dies, all ranks go on from their last saved step. The
-machines come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run here.
+on each machine. If a rank or a node dies, a program with checkpoints goes on from its last saved
+step. The machines come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run
+here. This command is a preview: it may change within 1.x.
 
 )";
 constexpr const char* kRunExitCodes = R"(
 The common flags of mpirun work, too. Those that only tune, such as --bind-to and --mca, are ignored.
 
 The exit code is that of the rank at fault, or of MPI_Abort(). Otherwise: 0 the team has finished;
-1 it has failed or could not start; 2 the command line or the list of machines is not valid.
+1 it has failed or could not start; 2 the command line or the list of machines is not valid;
+143 SIGTERM has stopped it.
 )";
 
 bool ReadTime(const std::string& text, absl::Duration& time) {
@@ -42,16 +44,26 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
       });
   flags.Text("team", "FUNCTION", team.function,
              "The function that the ranks run. The default is the program's first function.");
-  flags.Number("replicas", team.replicas, {2, 3},
-               "On how many nodes a saved step is stored. With 3, the run has at least five nodes, "
-               "and survives two deaths at the same moment.");
+  flags.Add({"replicas", "N", "", "2 or 3",
+             "On how many nodes a saved step is stored. With 3, the run has at least five nodes, "
+             "and survives two deaths at the same moment. The default is 3 if it has five anyway."},
+            [&team](const std::string& value) {
+              return CountWithin(value, 2, 3) && absl::SimpleAtoi(value, &team.replicas);
+            });
   flags.Add({"save-dir", "DIR", "", "a path without a comma",
-             "Also writes saved steps to this directory, which all machines must share. The same "
-             "command goes on from there later."},
+             "Also writes saved steps to this directory, which all machines must share, so that "
+             "they outlive the run."},
             [&team](const std::string& value) {
               team.save_dir = value;
               return !value.empty() && value.find(',') == value.npos;
             });
+  flags.Switch("resume", team.resume,
+               "Goes on from the newest step in --save-dir, if there is one. The executable, its "
+               "arguments and the number of ranks must be the same. Input files are not checked.");
+  flags.Switch(
+      "restart-anyway", team.restart_without_checkpoints,
+      "After a death, also starts a program without checkpoints again, from the beginning. It then "
+      "meets its own half-written files, and what it appends appears twice.");
   flags.Number("restarts-max", team.restarts_max, {0, 1000},
                "How often the team may start again without saving a step.");
   flags.Add({"wait-limit", "DURATION", absl::FormatDuration(team.wait_limit), "a time such as 30s",
@@ -160,6 +172,9 @@ Flags RunFlags(RunOptions& options) {
   AddNetworkFlags(flags, options);
   AddNodeFlags(flags, options);
   AddKillFlags(flags, options.kills);
+  flags.Add({"grace", "DURATION", absl::FormatDuration(options.grace), "a time such as 2m",
+             "After SIGTERM, how long the run waits for its next step to be in --save-dir."},
+            [&options](const std::string& value) { return ReadTime(value, options.grace); });
   flags.Switch("quiet", options.quiet, "Reports only deaths, restarts and errors.");
   return flags;
 }
@@ -182,6 +197,9 @@ absl::Status CheckRunOptions(const RunOptions& options) {
   }
   if (options.nodes_here != 0 && (!options.machines.empty() || !options.hostfile.empty())) {
     return absl::InvalidArgumentError("--nodes-here does not go with --hosts or --hostfile");
+  }
+  if (options.team.resume && options.team.save_dir.empty()) {
+    return absl::InvalidArgumentError("--resume needs --save-dir");
   }
   if (options.insecure && !options.certs.empty()) {
     return absl::InvalidArgumentError("--insecure does not go with --certs");

@@ -29,7 +29,11 @@ struct RunOptions {
   std::string program;
   std::optional<ProgramRole> role;
   // 0 ranks means one for each slot. A rank may well wait for hours while another one computes.
-  TeamOptions team = {.ranks = 0, .wait_limit = absl::Hours(24)};
+  TeamOptions team = {
+      .ranks = 0, .wait_limit = absl::Hours(24), .restart_without_checkpoints = false};
+  std::vector<std::string> code_files;  // The files of which TeamOptions::build is the hash.
+  // Slurm and Kubernetes kill a job 30 seconds after SIGTERM.
+  absl::Duration grace = absl::Seconds(25);
   RunMachines machines;  // From --hosts.
   std::string hostfile;
   int ranks_per_machine = 0;  // If not 0, it replaces the slots of each machine.

@@ -154,7 +154,7 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
   // further replica.
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
-                               : kRunNodesMin + 2 * static_cast<size_t>(options.team.replicas - 2);
+                               : kRunNodesMin + 2 * static_cast<size_t>(options.team.replicas == 3);
   auto machines = ChooseMachines(options, here, starter, nodes_min);
   if (!machines.ok()) return machines.status();
   for (RunMachine& machine : *machines) {

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
+#include <sstream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "troupe/compute/blobs/blob_sums.h"
 
 namespace troupe {
 namespace {
@@ -37,7 +40,51 @@ absl::Status CheckOwnMpi(const std::string& name, const Executable& executable) 
   return absl::OkStatus();
 }
 
+bool IsCode(const std::filesystem::path& path) {
+  std::error_code unknown;
+  if (!std::filesystem::is_regular_file(path, unknown)) return false;
+  for (const char* extension : {".py", ".sh", ".R", ".jl"}) {
+    if (path.extension() == extension) return true;
+  }
+  std::string start(4, ' ');
+  std::ifstream(path).read(start.data(), std::ssize(start));
+  return start == "\177ELF" || start.starts_with("#!");
+}
+
+std::string ReadCode(const std::vector<std::string>& files) {
+  std::ostringstream code;
+  for (const std::string& path : files) {
+    code << std::ifstream(path).rdbuf();
+    code.clear();  // An empty file counts as a failure.
+  }
+  return std::move(code).str();
+}
+
+uint64_t HashOfCode(const std::string& code) {
+  return HashBlobBytes(std::as_bytes(std::span(code)));
+}
+
 }  // namespace
+
+void InspectProgram(RunOptions& options, const RunSurroundings& here) {
+  if (const auto program = FindExecutable(options.program, options, here)) {
+    options.code_files.push_back(program->path);
+  }
+  for (const std::string& word : options.team.arguments) {
+    const auto path = std::filesystem::path(here.directory) / word;
+    if (options.role == ProgramRole::kRank && IsCode(path)) options.code_files.push_back(path);
+  }
+  const std::string code = ReadCode(options.code_files);
+  options.team.build = HashOfCode(code);
+  // The functions of a troupe::Program are written for restarts.
+  options.team.restart_without_checkpoints |= options.role == ProgramRole::kNode ||
+                                              code.find("MPIX_Restore") != code.npos ||
+                                              code.find("troupe_checkpoints") != code.npos;
+}
+
+bool HasCodeChanged(const RunOptions& options) {
+  return HashOfCode(ReadCode(options.code_files)) != options.team.build;
+}
 
 absl::StatusOr<RunOptions> ResolveProgram(RunOptions options, const RunSurroundings& here) {
   if (options.role) return options;

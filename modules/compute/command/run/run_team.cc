@@ -6,10 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "run_program.h"
 #include "run_team_report.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/node/wakeup.h"
+#include "troupe/compute/teams/team_state.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -24,6 +26,7 @@ constexpr absl::Duration kStatusPauseBeforeKill = absl::Milliseconds(10);
 constexpr absl::Duration kStatusPauseInRecovery = absl::Milliseconds(100);
 constexpr absl::Duration kClusterCheckPause = absl::Milliseconds(250);
 constexpr absl::Duration kSilenceToReport = absl::Seconds(4);  // Longer than any failover.
+constexpr absl::Duration kNoticePause = absl::Milliseconds(50);
 constexpr int kProbedTeams = 64;
 // Of clusters in a row that have added no step to --save-dir.
 constexpr int kLostClustersMax = 10;
@@ -34,6 +37,12 @@ struct RunProgress {
   std::span<const PlannedKill> kills;  // Those still to come.
   int restarts = 0;
 };
+
+void RequireSameCode(const RunOptions& options) {
+  if (!HasCodeChanged(options)) return;
+  throw Failed(absl::StrCat("the ranks cannot start again, because the code of ", options.program,
+                            " has changed during the run"));
+}
 
 // Runs the team in one cluster.
 class TeamWatch {
@@ -49,6 +58,7 @@ class TeamWatch {
                       .AsPromise()
                       .exclusiveJoin(AwaitLoss())
                       .exclusiveJoin(ProbeShards())
+                      .exclusiveJoin(StopOnNotice())
                       .exclusiveJoin(kj::mv(news));
     co_await ending;
     co_return loss_;
@@ -86,6 +96,7 @@ class TeamWatch {
       loss_ = "it has forgotten the team";
       return false;
     }
+    if (status.restarts > report_.last().restarts) RequireSameCode(options_);
     report_.OnStatus(status, deaths);
     if (status.state != TeamStatus::State::kRunning) return false;
     KillIfDue(status);
@@ -113,6 +124,22 @@ class TeamWatch {
       if (!answer.ok() && answer.error().getType() != kj::Exception::Type::FAILED) continue;
       probed_ = Now();
       name = (name + 1) % kProbedTeams;
+    }
+  }
+
+  // Resolves only if the run has notice of its end, and the program saves no steps.
+  Task<void> StopOnNotice() {
+    for (bool has_asked = false;;) {
+      co_await host_.timer().afterDelay(ToKj(kNoticePause));
+      if (has_asked || !cluster_.has_notice() || options_.team.save_dir.empty()) continue;
+      auto asking = team_.Status();
+      auto status = co_await Settled(asking);
+      if (!status.ok()) continue;
+      if (!status.value().uses_checkpoints) co_return;
+      auto stopping = team_.StopAfterNextStep();
+      auto stopped = co_await Settled(stopping);
+      has_asked = stopped.ok();
+      if (has_asked) console_.Say("SIGTERM: the team stops after its next saved step");
     }
   }
 
@@ -172,9 +199,11 @@ Task<TeamStatus> RunTeam(Host& host, const RunOptions& options, RunCluster& clus
   RunProgress progress{absl::InfiniteFuture(), options.kills};
   const std::string& save_dir = options.team.save_dir;
   std::optional<uint64_t> newest_step;
+  bool may_restart = options.team.restart_without_checkpoints;
   for (int losses = 1;; ++losses, ++progress.restarts) {
     auto starting = cluster.Start();
     TeamOptions team = co_await starting;
+    team.restart_without_checkpoints = may_restart;
     progress.started = std::min(progress.started, host.clock().Now());
     TeamWatch watch(options, cluster, console, progress);
     auto running = watch.Run(std::move(team));
@@ -184,12 +213,15 @@ Task<TeamStatus> RunTeam(Host& host, const RunOptions& options, RunCluster& clus
     if (status.state == TeamStatus::State::kFinished) {
       ReportFinish(host.clock().Now(), options, progress, console);
     }
-    if (!loss) co_return status;
+    if (!loss || cluster.has_notice()) co_return status;
     if (!save_dir.empty() && status.saved_step > newest_step) {
       newest_step = status.saved_step;
       losses = 1;
     }
     const std::string text = "the cluster is lost, because " + *loss;
+    may_restart |= status.uses_checkpoints;
+    if (!may_restart) co_await Fail(absl::StrCat(text, cluster.LastDeath(), "\n", kWhyNoRestart));
+    RequireSameCode(options);
     if (losses > std::min(kLostClustersMax, options.team.restarts_max)) {
       co_await Fail(text + cluster.LastDeath());
     }

@@ -28,7 +28,7 @@ void TeamReport::ReportStart(const TeamStatus& status) {
   if (status.restarts == 0) return;
   console_.Say(absl::StrCat("the team starts again from ",
                             step ? absl::StrCat("step ", *step) : "the beginning", " (restart ",
-                            status.restarts, ")"));
+                            status.restarts, "); what it has printed since then appears again"));
 }
 
 void TeamReport::ReportReplicas(const TeamStatus& status) {

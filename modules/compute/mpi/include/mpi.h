@@ -1,3 +1,4 @@
+/* Preview: the MPIX_ functions and the format of saved steps may change within 1.x. */
 /* MPI for programs that `troupe run` starts: see docs/guide/mpi.md. Valid from C89 and C++98 on.
  *
  * Source: "MPI: A Message-Passing Interface Standard", which describes each function. */
@@ -23,11 +24,21 @@ extern "C" {
 
 /* Makes the memory a part of each saved step. The same `id` again replaces it. */
 int MPIX_Protect(int id, void* memory, size_t bytes);
-/* Copies the protected memory, which nodes then store in the background. All ranks must save the
- * same steps, with rising numbers, while no message is on its way and no request is active. */
+/* Makes an output file a part of each saved step, so that a restart sets it back to its length at
+ * that step. Each rank that writes the file names it, after MPI_Init() and before its first write.
+ * The file may only grow: after MPIX_Restore(), it must not be opened with "w". All machines must
+ * share it. If it cannot be set back, the run fails. */
+int MPIX_Protect_file(const char* path);
+/* Copies the protected memory, which nodes then store in the background, and writes the named files
+ * to their disks. Collective: all ranks must save the same steps, with rising numbers, while no
+ * message is on its way and no request is active. */
 int MPIX_Save(int64_t step);
-/* Fills the protected memory and `step` from the last saved step. Without one, changes nothing. */
+/* Fills the protected memory and `step` from the last saved step, and sets the named files back.
+ * Without a step, changes nothing. Collective. From then on, SIGTERM only asks the rank to save. */
 int MPIX_Restore(int64_t* step);
+/* Sets `flag` to 1 at all ranks if a machine or the whole run will end soon, as after SIGTERM, and
+ * otherwise to 0. Collective, and as cheap as an MPI_Allreduce() of one number. */
+int MPIX_Should_save(int* flag);
 /* Tells the size that MPIX_Restore() needs for `id`. Without a saved step, changes nothing. */
 int MPIX_Saved_size(int id, size_t* bytes);
 

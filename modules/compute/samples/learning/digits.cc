@@ -8,16 +8,14 @@
 
 #include "examples.h"
 #include "lbfgs.h"
-#include "learning.h"
 
-namespace troupe::samples {
 namespace {
 
 constexpr int kPixels = 64;
 constexpr int kDigits = 10;
 constexpr double kBrightest = 16;
-constexpr Block kTrainingImages = {0, 1617}, kTestImages = {1617, 1797};
-constexpr uint64_t kTrainingStepsMax = 2000;  // About 260 are needed.
+constexpr Share kTrainingImages = {0, 1617}, kTestImages = {1617, 1797};
+constexpr int kTrainingStepsMax = 2000;  // About 260 are needed.
 
 using Image = Example<kPixels>;
 // For each digit, one weight for each pixel, and then the digit's bias.
@@ -28,10 +26,6 @@ struct Loss {
   double value = 0;
   Model gradient = {};
 };
-
-Loss AddLosses(const Loss& a, const Loss& b) {
-  return {a.value + b.value, Minimizer::Plus(a.gradient, 1, b.gradient)};
-}
 
 std::array<double, kDigits> Scores(const Model& model, const Image& image) {
   std::array<double, kDigits> scores;
@@ -59,10 +53,10 @@ void AddImage(const Model& model, const Image& image, Loss& loss) {
   }
 }
 
-Loss LossOfAllRanks(Rank& me, const Model& model, const std::vector<Image>& images) {
+Loss LossOfAllRanks(const Model& model, const std::vector<Image>& images) {
   Loss loss;
   for (const Image& image : images) AddImage(model, image, loss);
-  me.AllReduce(loss, AddLosses);
+  AddUp(loss);
   for (size_t i = 0; i < model.size(); ++i) {
     if (i % (kPixels + 1) == kPixels) continue;  // Large weights cost extra, large biases do not.
     loss.value += model[i] * model[i] / 2;
@@ -78,12 +72,12 @@ struct Training {
 };
 
 // Takes one step. Halves the step until the loss falls enough (Armijo's rule).
-void Improve(Rank& me, const std::vector<Image>& images, Training& now) {
+void Improve(const std::vector<Image>& images, Training& now) {
   const Model direction = now.minimizer.Direction(now.loss.gradient);
   const double slope = Minimizer::Dot(direction, now.loss.gradient);
   for (double length = 1; length > 1e-12; length /= 2) {
     const Model model = Minimizer::Plus(now.model, length, direction);
-    const Loss loss = LossOfAllRanks(me, model, images);
+    const Loss loss = LossOfAllRanks(model, images);
     if (loss.value > now.loss.value + 1e-4 * length * slope) continue;
     now.minimizer.Remember(Minimizer::Plus(model, -1, now.model),
                            Minimizer::Plus(loss.gradient, -1, now.loss.gradient));
@@ -93,14 +87,14 @@ void Improve(Rank& me, const std::vector<Image>& images, Training& now) {
   }
 }
 
-double Accuracy(Rank& me, const Model& model, const std::vector<Image>& images) {
-  int right = 0;
+double Accuracy(const Model& model, const std::vector<Image>& images) {
+  double right = 0;
   for (const Image& image : images) {
     const auto scores = Scores(model, image);
     right += std::ranges::max_element(scores) - scores.begin() == image.label;
   }
-  me.AllReduce(right, kSum);
-  return 1.0 * right / kTestImages.size();
+  AddUp(right);
+  return right / kTestImages.size();
 }
 
 // Shows the weights of each digit as an image, in two rows of five.
@@ -117,21 +111,18 @@ HeatMap MapOfModel(const Model& model) {
   return map;
 }
 
-}  // namespace
-
-void Digits(Rank& me) {
-  Sample sample(me.index(), me.arguments(), SharedPath);
-  const std::vector<Image> all = ReadExamples<kPixels>(me, sample.data_path(), kTestImages.end);
-  const std::vector<Image> images = ScatterExamples(me, all, kTrainingImages);
+void Digits(Sample& sample) {
+  const std::vector<Image> all = ReadExamples<kPixels>(sample.data_path(), kTestImages.end);
+  const std::vector<Image> images = ScatterExamples(all, kTrainingImages);
 
   const auto now = std::make_unique<Training>();  // Over 100 kB, so not on the stack.
-  uint64_t step = me.Restore(*now).value_or(0);
-  if (step == 0) now->loss = LossOfAllRanks(me, now->model, images);
+  int step = Restore(std::span(now.get(), 1));
+  if (step == 0) now->loss = LossOfAllRanks(now->model, images);
   while (Minimizer::Dot(now->loss.gradient, now->loss.gradient) > 1e-7 &&
          step < kTrainingStepsMax) {
-    Improve(me, images, *now);
+    Improve(images, *now);
     if (++step % 20 == 0) {
-      me.Save(step, *now);
+      Save(step);
       sample.Pause();
     }
   }
@@ -139,9 +130,10 @@ void Digits(Rank& me) {
   sample.Draw(MapOfModel(now->model));
   sample.Report("steps", step);
   sample.Verify("loss", now->loss.value, 325.080124, 1e-8);
-  const std::vector<Image> tests = ScatterExamples(me, all, kTestImages);
-  sample.Verify("accuracy", Accuracy(me, now->model, tests), 0.933333, 1e-6);
-  me.SetResult(sample.result());
+  const std::vector<Image> tests = ScatterExamples(all, kTestImages);
+  sample.Verify("accuracy", Accuracy(now->model, tests), 0.933333, 1e-6);
 }
 
-}  // namespace troupe::samples
+}  // namespace
+
+int main(int argc, char** argv) { return RunSample(argc, argv, Digits); }

@@ -8,9 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "../sample.h"
-#include "troupe/compute/blocks.h"
-#include "troupe/compute/shared_dirs.h"
+#include "../world.h"
 
 namespace troupe::samples {
 
@@ -23,8 +21,8 @@ struct Example {
 // Returns `count` examples at rank 0, and none at the other ranks. Each line of the file has the
 // features and the label of one example, separated by commas.
 template <size_t kFeatures>
-std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& path, int count) {
-  if (me.index() != 0) return {};
+std::vector<Example<kFeatures>> ReadExamples(const std::string& path, int count) {
+  if (my_rank != 0) return {};
   std::ifstream file(path);
   if (!file)
     throw std::runtime_error(
@@ -47,13 +45,19 @@ std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& 
 // Splits a range of examples among the ranks, and returns this rank's part. `all` has the examples,
 // and is read only at rank 0. `wanted` is the range of indices in `all` to split.
 template <typename T>
-std::vector<T> ScatterExamples(Rank& me, const std::vector<T>& all, Block wanted) {
-  const Blocks blocks(me, wanted.size());
-  std::span<const T> sent;
-  if (me.index() == 0) sent = std::span(all).subspan(wanted.first, wanted.size());
-  std::vector<T> mine(blocks.mine().size());
-  me.Scatter(sent, mine, 0, blocks.Counts());
+std::vector<T> ScatterExamples(const std::vector<T>& all, Share wanted) {
+  const Parts parts = Parts::Of(wanted.size(), sizeof(T));
+  std::vector<T> mine(Share::Of(wanted.size()).size());
+  MPI_Scatterv(my_rank == 0 ? &all[wanted.first] : nullptr, parts.counts.data(),
+               parts.offsets.data(), MPI_BYTE, mine.data(), parts.counts[my_rank], MPI_BYTE, 0,
+               MPI_COMM_WORLD);
   return mine;
+}
+
+// Replaces an object that consists of doubles by the sum of those of all ranks.
+void AddUp(auto& doubles) {
+  MPI_Allreduce(MPI_IN_PLACE, &doubles, sizeof doubles / sizeof(double), MPI_DOUBLE, MPI_SUM,
+                MPI_COMM_WORLD);
 }
 
 }  // namespace troupe::samples

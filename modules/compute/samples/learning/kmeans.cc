@@ -1,12 +1,11 @@
 // Lloyd's algorithm: each flower joins the group with the nearest centre, and each centre then
 // moves to the mean of its group, until no centre moves. The centres begin at the flowers 0, 50 and
 // 100.
+#include <algorithm>
 #include <cmath>
 
 #include "examples.h"
-#include "learning.h"
 
-namespace troupe::samples {
 namespace {
 
 constexpr int kFlowers = 150;
@@ -18,7 +17,7 @@ using Measures = std::array<double, kMeasures>;
 using Centres = std::array<Measures, kGroups>;
 
 struct Group {
-  int size = 0;
+  double size = 0;
   Measures sum = {};
   double squares = 0;  // The sum of the squared distances from the centre.
 };
@@ -56,9 +55,11 @@ bool MoveCentres(const Groups& groups, Centres& centres) {
   return centres != old;
 }
 
-Plot PlotOfGroups(Rank& me, const std::vector<Flower>& mine, const Centres& centres) {
-  std::vector<Flower> all(me.index() == 0 ? kFlowers : 0);
-  me.Gather(mine, all, 0, Blocks(me, kFlowers).Counts());
+Plot PlotOfGroups(const std::vector<Flower>& mine, const Centres& centres) {
+  std::vector<Flower> all(my_rank == 0 ? kFlowers : 0);
+  const Parts parts = Parts::Of(kFlowers, sizeof(Flower));
+  MPI_Gatherv(mine.data(), parts.counts[my_rank], MPI_BYTE, all.data(), parts.counts.data(),
+              parts.offsets.data(), MPI_BYTE, 0, MPI_COMM_WORLD);
   Plot plot{"k-means: three groups of irises",
             {"length of the petal in cm"},
             {"width of the petal in cm"}};
@@ -74,32 +75,30 @@ Plot PlotOfGroups(Rank& me, const std::vector<Flower>& mine, const Centres& cent
   return plot;
 }
 
-}  // namespace
-
-void KMeans(Rank& me) {
-  Sample sample(me.index(), me.arguments(), SharedPath);
-  const std::vector<Flower> all = ReadExamples<kMeasures>(me, sample.data_path(), kFlowers);
-  std::vector<Flower> flowers = ScatterExamples(me, all, {0, kFlowers});
+void KMeans(Sample& sample) {
+  const std::vector<Flower> all = ReadExamples<kMeasures>(sample.data_path(), kFlowers);
+  std::vector<Flower> flowers = ScatterExamples(all, {0, kFlowers});
   Centres centres;
-  if (me.index() == 0) centres = {all[0].features, all[50].features, all[100].features};
-  me.Broadcast(centres);
+  if (my_rank == 0) centres = {all[0].features, all[50].features, all[100].features};
+  MPI_Bcast(&centres, sizeof centres, MPI_BYTE, 0, MPI_COMM_WORLD);
 
   Groups groups;
-  for (uint64_t step = me.Restore(centres).value_or(0);; ++step) {
+  for (int step = Restore(centres);; ++step) {
     groups = Assign(centres, flowers);
-    me.AllReduce(groups, JoinGroups);
+    AddUp(groups);
     if (!MoveCentres(groups, centres)) break;
-    me.Save(step + 1, centres);
+    Save(step + 1);
     sample.Pause();
   }
 
-  sample.Draw(PlotOfGroups(me, flowers, centres));
+  sample.Draw(PlotOfGroups(flowers, centres));
   const double squares = groups[0].squares + groups[1].squares + groups[2].squares;
   sample.Verify("sum of squares", squares, 78.85144142614601, 1e-13);
   sample.Verify("size 1", groups[0].size, 50);
   sample.Verify("size 2", groups[1].size, 62);
   sample.Verify("size 3", groups[2].size, 38);
-  me.SetResult(sample.result());
 }
 
-}  // namespace troupe::samples
+}  // namespace
+
+int main(int argc, char** argv) { return RunSample(argc, argv, KMeans); }

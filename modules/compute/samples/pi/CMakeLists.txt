@@ -6,4 +6,4 @@ set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 find_package(troupe REQUIRED)
 
 add_executable(pi pi.cc)
-target_link_libraries(pi PRIVATE troupe::compute troupe::all)
+target_link_libraries(pi PRIVATE troupe::compute troupe::mpi troupe::all)

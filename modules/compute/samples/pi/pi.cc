@@ -1,4 +1,6 @@
 // The smallest parallel program: `troupe run -n 4 troupe-pi` computes pi with four ranks.
+#include <mpi.h>
+
 #include "absl/strings/str_format.h"
 #include "troupe/compute/program.h"
 
@@ -13,7 +15,7 @@ void Pi(troupe::Rank& me) {
     }
     me.Save(step + 1, sum);
   }
-  me.AllReduce(sum, troupe::kSum);
+  MPI_Allreduce(MPI_IN_PLACE, &sum, 1, MPI_DOUBLE, MPI_SUM, MPI_COMM_WORLD);
   if (me.index() == 0) me.SetResult(absl::StrFormat("%.15f", sum));
 }
 

@@ -23,7 +23,6 @@ std::vector<Peak> SearchByVolunteers(Rank& me, const Bag& bag) {
   me.Wait(bag.Open({.function = "search",
                     .workers = BagOptions::Workers::kVolunteers,
                     .votes = 2,
-                    .isolate = false,  // The whole crowd runs in one process.
                     .volunteer_silence = absl::Seconds(2)}));
   std::vector<uint32_t> chunks;
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) chunks.push_back(chunk);

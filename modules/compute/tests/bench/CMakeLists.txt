@@ -5,7 +5,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/mpi_loops")
 troupe_program(troupe-bench-field
   SOURCES ${sources} ${shared}/report.cc ${shared}/figures.cc ${shared}/server_process.cc
-  DEPENDS troupe::compute troupe_lab)
+  DEPENDS troupe::compute troupe::mpi troupe_lab)
 target_include_directories(troupe-bench-field PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 add_executable(troupe-bench-mpi mpi_loops.cc)
 target_link_libraries(troupe-bench-mpi PRIVATE troupe::mpi troupe_flags)

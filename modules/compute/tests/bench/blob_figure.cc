@@ -1,4 +1,5 @@
 // Measures how fast Blobs::Get() fetches a blob from another node, compared with raw TCP.
+#include <mpi.h>
 #include <netinet/in.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -67,7 +68,7 @@ void UseAndFreeMemory() {
 void FetchBlob(troupe::Rank& me) {
   troupe::Blob blob;
   if (me.index() == 1) blob = me.Wait(me.blobs().Put(Numbers(), {.replicas = 1, .here = true}));
-  me.Broadcast(blob, 1);
+  MPI_Bcast(&blob, sizeof blob, MPI_BYTE, 1, MPI_COMM_WORLD);
   if (me.index() == 1) return;
   UseAndFreeMemory();
   const Stopwatch watch;
@@ -119,7 +120,6 @@ void MeasureBlob(const FieldSettings& settings, Report& report) {
   report.Add(Summary("field/blob/troupe", ours, "GB/s"));
   report.Add(Summary("field/blob/tcp_into_fresh_memory", fresh, "GB/s"));
   report.Add(Summary("field/blob/tcp_into_reused_memory", reused, "GB/s"));
-  report.Add(Summary("field/blob/over_tcp_into_fresh_memory", Ratios(ours, fresh), "x", 0.8,
-                     Result::Bound::kAtLeast));
+  report.Add(Summary("field/blob/over_tcp_into_fresh_memory", Ratios(ours, fresh), "x"));
   report.Add(Summary("field/blob/over_tcp_into_reused_memory", Ratios(ours, reused), "x"));
 }

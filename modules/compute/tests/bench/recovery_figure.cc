@@ -1,4 +1,6 @@
 // The time from `kill -9` of a node until all ranks are at work again.
+#include <mpi.h>
+
 #include <algorithm>
 #include <chrono>
 #include <stdexcept>
@@ -30,7 +32,7 @@ void MakeSteps(troupe::Rank& me) {
     if (state.back() != step || (me.restarts() > 0 && step == 0)) {
       throw std::runtime_error("a rank has not got its saved state back");
     }
-    me.Barrier();
+    MPI_Barrier(MPI_COMM_WORLD);
     if (me.restarts() > 0) return me.SetResult(absl::StrFormat("%.6f", ClockSeconds()));
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     if (++state.back() % kStepsPerSave == 0) me.Save(step + 1, state);

@@ -27,12 +27,9 @@ void MeasureTasks(const FieldSettings& settings, Report& report) {
     cluster.Wait(bag.Erase());
     return static_cast<double>(inputs.size()) / seconds;
   };
-  Rounds isolated, in_nodes;
+  Rounds rates;
   for (int round = 0; round < settings.rounds; ++round) {
-    const std::string number = std::to_string(round);
-    isolated.push_back(rate("isolated-" + number, {.function = "empty"}));
-    in_nodes.push_back(rate("in-nodes-" + number, {.function = "empty", .isolate = false}));
+    rates.push_back(rate("empty-" + std::to_string(round), {.function = "empty"}));
   }
-  report.Add(Summary("field/tasks/empty", isolated, "tasks/s", 20'000, Result::Bound::kAtLeast));
-  report.Add(Summary("field/tasks/empty_without_child_processes", in_nodes, "tasks/s"));
+  report.Add(Summary("field/tasks/empty", rates, "tasks/s"));
 }

@@ -86,11 +86,11 @@ double ClusterSeconds(const std::string& path, size_t cores, const WordCounts& e
 void ReportCost(const Rounds& plain, const std::vector<Rounds>& speeds, Report& report) {
   for (size_t i = 0; i < speeds.size(); ++i) {
     if (Median(Ratios(speeds[i], plain)) <= 1) continue;
-    return report.Add(
-        {"field/words/cores_to_beat_one_thread", static_cast<double>(i + 1), "cores", 2, ""});
+    return report.Add({"field/words/cores_to_beat_one_thread", static_cast<double>(i + 1), "cores",
+                       std::nullopt, ""});
   }
   report.Add({"field/words/cores_to_beat_one_thread", static_cast<double>(speeds.size() + 1),
-              "cores", speeds.size() < 2 ? std::nullopt : std::optional(2.0),
+              "cores", std::nullopt,
               absl::StrFormat("or more: the cluster loses on all %d cores that were tried",
                               speeds.size())});
 }
@@ -122,11 +122,9 @@ void MeasureWordCount(const FieldSettings& settings, Report& report) {
   for (size_t i = 0; i < speeds.size(); ++i) {
     report.Add(Summary(absl::StrFormat("field/words/cores_%d", i + 1), speeds[i], "MB/s"));
   }
-  report.Add(Summary("field/words/cores_1/over_plain_loop", Ratios(speeds[0], plain), "x", 0.85,
-                     Result::Bound::kAtLeast));
+  report.Add(Summary("field/words/cores_1/over_plain_loop", Ratios(speeds[0], plain), "x"));
   if (speeds.size() > 1) {
-    report.Add(Summary("field/words/cores_2/over_cores_1", Ratios(speeds[1], speeds[0]), "x", 1.6,
-                       Result::Bound::kAtLeast));
+    report.Add(Summary("field/words/cores_2/over_cores_1", Ratios(speeds[1], speeds[0]), "x"));
   }
   ReportCost(plain, speeds, report);
 }

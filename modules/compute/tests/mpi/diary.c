@@ -7,6 +7,7 @@
 
 int main(int argc, char** argv) {
   MPI_Init(&argc, &argv);
+  MPIX_Protect_file("steps");
   FILE* steps = fopen("steps", "a");
   int done = 0;
   int64_t step = 0;

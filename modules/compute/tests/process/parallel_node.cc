@@ -1,5 +1,7 @@
 // The node program of parallel_test.cc. Its ranks and tasks use every feature that passes data
 // between threads: messages, checkpoints, blobs and a client.
+#include <mpi.h>
+
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -18,15 +20,14 @@ uint64_t Measure(troupe::TaskContext& task, troupe::Blob blob) {
 // sizes.
 void MeasureBlobs(troupe::Rank& me) {
   constexpr uint64_t kSteps = 40;
-  const bool isolate = me.index() % 2 == 0;
-  const troupe::Bag bag(me.client(), isolate ? "in children" : "in threads");
-  me.Wait(bag.Open({.function = "measure", .isolate = isolate}));
+  const troupe::Bag bag(me.client(), "measure");
+  me.Wait(bag.Open());
   std::vector<uint64_t> sums(20000);  // Large enough for the ways of large messages.
   for (uint64_t step = me.Restore(sums).value_or(0); step < kSteps; ++step) {
     const std::vector blobs = {me.Wait(me.blobs().Put(std::string(1000 * (step + 1), 'x')))};
     const auto size = me.Wait(bag.Map<uint64_t>(blobs, step * me.size() + me.index()));
     std::vector<uint64_t> sizes(sums.size(), size[0]);
-    me.AllReduce(sizes, troupe::kSum);
+    MPI_Allreduce(MPI_IN_PLACE, sizes.data(), sizes.size(), MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
     std::ranges::transform(sums, sizes, sums.begin(), std::plus());
     me.Save(step + 1, sums);
     me.Sleep(absl::Milliseconds(20));

@@ -87,7 +87,7 @@ gives_the_input_to_rank_0() {
   prints y
   run 0 -n 1 sh -c 'printf "name? "; read -r name; echo "$name"' < <(await grep -q name "$out"; echo Ann)
   prints "name? Ann"
-  run 1 -n 1 sh -c 'cat >/dev/null; kill -9 $$' < <(yes | head -c 65M)
+  run 1 -n 1 --restart-anyway sh -c 'cat >/dev/null; kill -9 $$' < <(yes | head -c 65M)
   says "rank 0 cannot read its input again"
 }
 
@@ -95,6 +95,23 @@ reads_a_terminal_only_in_the_foreground() {
   echo 'set -m; ./troupe run -q -n 1 sleep 0.3 & wait $! && ./troupe run -q -n 2 sed "s/^/got /;q"' >session
   echo word | timeout 60 script -qec "bash session" /dev/null >"$out" || fail "exit code $?"
   grep -q "got word" "$out" || fail "the input is lost"
+}
+
+restarts_a_program_without_checkpoints_only_if_asked() {
+  local once='echo start; [ "$TROUPE_RESTARTS" != 0 ] || kill -9 $$'
+  run 137 -n 1 sh -c "$once"
+  says "uses no checkpoints, so it was not started again"
+  run 0 -n 1 --restart-anyway sh -c "$once"
+  prints $'start\nstart'
+  # As if it took too much memory.
+  run 137 -n 1 --restart-anyway sh -c 'echo start; kill -9 $$'
+  prints $'start\nstart'
+}
+
+refuses_to_restart_code_that_has_changed() {
+  echo 'echo "# more" >>changing.sh; [ "$TROUPE_RESTARTS" != 0 ] || kill -9 $$' >changing.sh
+  run 1 -n 1 --restart-anyway sh changing.sh
+  says "has changed during the run"
 }
 
 a_crash_costs_only_the_rank() {
@@ -138,7 +155,14 @@ goes_on_from_the_save_dir_in_the_next_run() {
   kill -9 "${all[@]}" 2>/dev/null || true
   wait "$launcher" 2>/dev/null || true
   rm hold
-  run 0 -n 4 --save-dir saved/steps "$program" <input
+  run 1 -n 4 --save-dir saved/steps "$program" <input
+  says "of an earlier run: add --resume"
+  mkdir -p rebuilt
+  { cat "$program"; echo more; } >"rebuilt/my program"
+  chmod +x rebuilt/*
+  run 1 -n 4 --save-dir saved/steps --resume rebuilt/* <input
+  says "another executable"
+  run 0 -n 4 --save-dir saved/steps --resume "$program" <input
   prints "$expected"
   says "^troupe: .*step [45]0"
   says "rank 0 begins at step [45]0"

@@ -1,4 +1,5 @@
 // The program that run_test.sh starts with `troupe run`.
+#include <mpi.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -24,22 +25,22 @@ void Count(troupe::Rank& me) {
   uint64_t step = me.Restore(sum).value_or(0);
   for (int ends = 0, checkpoints = 0; ends == 0;) {
     uint64_t part = ++step;
-    me.AllReduce(part, troupe::kSum);
+    MPI_Allreduce(MPI_IN_PLACE, &part, 1, MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
     sum += part;
     int saves = step % 5 == 0 && ::access("no-saves", F_OK) != 0;
-    me.AllReduce(saves, troupe::kMin);
+    MPI_Allreduce(MPI_IN_PLACE, &saves, 1, MPI_INT, MPI_MIN, MPI_COMM_WORLD);
     if (saves != 0) {
       me.Save(step, sum);
       // Save() waits only until the previous step is stored.
       if (++checkpoints == 2) std::ofstream("saved").flush();
     } else if (step % 5 == 0) {
-      // All ranks have joined the AllReduce(), so none is still in an earlier Save().
+      // All ranks have joined the MPI_Allreduce(), so none is still in an earlier Save().
       std::ofstream("skipped").flush();
     }
     ::usleep(5000);
     ends = ::access(me.arguments().at(0).c_str(), F_OK) == 0 ||
            (me.arguments().size() > 1 && me.restarts() >= std::stoi(me.arguments()[1]));
-    me.AllReduce(ends, troupe::kMax);
+    MPI_Allreduce(MPI_IN_PLACE, &ends, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
   }
   if (sum != ranks * step * (step + 1) / 2) throw std::runtime_error("the sum is wrong");
   if (me.index() == 0) me.SetResult("the sum is right");
@@ -48,7 +49,7 @@ void Count(troupe::Rank& me) {
 void Echo(troupe::Rank& me) {
   std::printf("out %d\n", me.index());
   std::fprintf(stderr, "err %d\n", me.index());
-  me.Barrier();
+  MPI_Barrier(MPI_COMM_WORLD);
   if (me.index() != 0) return;
   std::printf("unfinished");
   const char* const word = std::getenv("WORD");
@@ -62,7 +63,7 @@ void Crash(troupe::Rank& me) {
     std::signal(SIGSEGV, SIG_DFL);  // A sanitizer would turn the signal into an exit code.
     std::raise(SIGSEGV);
   }
-  me.Barrier();
+  MPI_Barrier(MPI_COMM_WORLD);
 }
 
 }  // namespace
