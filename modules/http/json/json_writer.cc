@@ -1,4 +1,7 @@
-// Converts Cap'n Proto messages to JSON.
+// ToJson(), which json_message.h declares.
+//
+// The writer appends to one string while it walks the message, and needs no JSON library. Cap'n
+// Proto's limit on the nesting of a message bounds its recursion.
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -112,6 +115,7 @@ class JsonWriter {
     }
   }
 
+  // A map or a set is stored as a list of entries, each with a key, and for a map with a value.
   void WriteEntries(capnp::DynamicStruct::Reader value, ValueForm form) {
     const capnp::StructSchema schema = value.getSchema();
     const auto key = EntryKeyOf(schema);
@@ -140,6 +144,7 @@ class JsonWriter {
   }
   template <typename T>
   void WriteNumber(T value) {
+    // JSON has no numbers for these. All others get the fewest digits that read back exactly.
     if (!std::isfinite(value)) {
       out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
       return;
@@ -155,6 +160,7 @@ class JsonWriter {
     }
     out_ += ']';
   }
+  // A newer program may have stored an enumerant for which this schema has no name.
   void WriteEnum(capnp::DynamicEnum value) {
     KJ_IF_MAYBE (known, value.getEnumerant()) {
       absl::StrAppend(&out_, "\"", known->getProto().getName().cStr(), "\"");
@@ -172,6 +178,8 @@ class JsonWriter {
 
 }  // namespace
 
+// An unset struct is written with its default values. For a struct that contains itself, such as
+// the node of a tree, that would never end, so it is written as null.
 bool IsRecursiveStruct(capnp::Type type) {
   // A generic struct can have new arguments at each level, so that no type is ever seen twice.
   constexpr size_t kStructsMax = 256;

@@ -70,6 +70,8 @@ kj::Exception BadToken(const std::string& why) {
 Logins::Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
     : host_(host), node_(node), origin_(kj::mv(origin)) {}
 
+// A signature costs far more than a call, and a client sends the same token many times. So a good
+// token is remembered, by its hash: that is short, and the cache then holds no tokens.
 kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::string& address) {
   if (token.empty()) return AnonymousUserAt(address);
   if (token.size() > kUserTokenBytesMax)
@@ -111,6 +113,8 @@ Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
   co_return co_await Verify(token, address);
 }
 
+// The check runs on another thread, and may outlive this object, so it takes copies of all it
+// needs.
 kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::string& address) {
   auto found = std::make_shared<Found>();
   auto check = [found, token, keys = node_.keys(), options = node_.options().jwt,

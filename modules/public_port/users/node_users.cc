@@ -14,6 +14,8 @@ absl::Status SetIfGood(Newest<T>& place, absl::StatusOr<T> value) {
   return absl::OkStatus();
 }
 
+// Whoever can change the keys on their way can sign in as anybody, so only loopback may do without
+// TLS.
 absl::Status CheckKeysAddress(const JwtOptions& jwt) {
   if (jwt.issuer.empty() || jwt.audience.empty()) {
     return absl::InvalidArgumentError(
@@ -67,11 +69,12 @@ absl::Status NodeUsers::LoadKeys() {
     });
   }
   if (auto address = CheckKeysAddress(jwt); !address.ok()) return address;
-  keys_.Set({});
+  keys_.Set({});  // JWTs are on, although no key has come yet.
   if (host_ != nullptr) published_ = std::make_unique<PublishedKeys>(*host_, jwt.keys, keys_);
   return absl::OkStatus();
 }
 
+// Calls `take` with the text of the file now, and again whenever the file changes.
 absl::Status NodeUsers::LoadFile(const char* what, const std::string& path,
                                  WatchedFile::Take take) {
   const auto take_named = [path, take](const std::string& text) {

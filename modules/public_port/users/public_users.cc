@@ -30,6 +30,8 @@ struct WishInRules {
   Rules::Request request;
 };
 
+// Calls the method that a rule names after `if`. The method is known only at run time, so its
+// message is built by reflection. Rules::Parse() has checked its parameters and its result.
 kj::Promise<bool> PutQuestion(CallOrigin& origin, const Rules::Question& question,
                               const KnownUser& user, const std::string& key) {
   const auto method = question.method;
@@ -97,6 +99,7 @@ bool PublicUsers::Offers(const Wish& wish) const {
   return rules_->of_users.Names(WishInRules(wish).request);
 }
 
+// Asks no actor. An empty verdict is a refusal.
 Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) const {
   if (WhyVoid(user) != nullptr || !IsPlainKey(wish.key) || wish.key.size() > kKeyBytesMax)
     return {};
@@ -111,6 +114,7 @@ std::vector<const Rule::Limit*> PublicUsers::LimitsOn(const KnownUser& user,
   return rules.LimitsOn(WishInRules(wish).request, {user.name, &user.claims});
 }
 
+// Finds the reason after a verdict was no, so that allowed requests pay for no texts.
 kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
   constexpr const char* kDeeds[] = {"call", "read", "publish to", "join", "pass a ref to"};
   if (const char* why = WhyVoid(user)) return BadToken(absl::StrCat("it ", why));
@@ -128,6 +132,8 @@ kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) cons
                 ErrorCode::kNotAllowed);
 }
 
+// The called actor may use any ref that it gets, with its own rights. So each ref in the parameters
+// is a further wish, which needs a rule `pass`. No actor is asked if one wish is refused anyway.
 std::optional<kj::Promise<void>> PublicUsers::Judge(const SharedUser& user, const Wish& wish,
                                                     const Payload& params) {
   std::vector<Doubt> doubts;
@@ -155,6 +161,8 @@ kj::Promise<void> PublicUsers::Check(const SharedUser& user, const Wish& wish,
   return later ? kj::mv(*later) : kj::Promise<void>(kj::READY_NOW);
 }
 
+// Each doubt needs one yes. An error of the asked method counts as no, but an actor that cannot be
+// reached leaves the answer open, and the user may try again.
 Task<void> PublicUsers::AskActors(SharedUser user, std::vector<Doubt> doubts) {
   // The schema of a wish may not outlive the first wait.
   std::vector<std::optional<kj::Exception>> refusals;
@@ -174,6 +182,8 @@ Task<void> PublicUsers::AskActors(SharedUser user, std::vector<Doubt> doubts) {
   }
 }
 
+// Sleeps until something may have changed: the rules or keys, the end of the token, or the time to
+// ask an actor again. Then it judges the wish once more.
 kj::Promise<void> PublicUsers::WhileAllowed(SharedUser user, Wish wish) {
   const Rules::Verdict verdict = VerdictOn(*user, wish);
   if (!verdict.allowed && verdict.questions.empty()) return Refusal(*user, wish);
@@ -207,6 +217,8 @@ Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
   }
 }
 
+// The control loop loads new rules and keys. Each worker picks them up by itself, so that judging a
+// request needs no lock.
 kj::Promise<void> PublicUsers::FollowRules() {
   const UsersOptions& options = node_.options();
   if (options.rules_file.empty() && options.jwt.keys.empty() && options.jwt.secret_file.empty())

@@ -63,6 +63,7 @@ class PublicUsers {
   static bool EndsRight(const kj::Exception& refusal, int in_a_row);
 
  private:
+  // A wish that is allowed if an actor answers yes to one of the questions.
   struct Doubt {
     Wish wish;
     std::vector<Rules::Question> questions;
@@ -82,7 +83,7 @@ class PublicUsers {
   std::shared_ptr<const PublicRules> rules_;
   std::shared_ptr<const std::vector<JwtKey>> keys_;
   kj::Own<kj::PromiseFulfiller<void>> change_;
-  kj::ForkedPromise<void> changed_ = nullptr;
+  kj::ForkedPromise<void> changed_ = nullptr;  // Resolves at the next change of rules or keys.
   kj::Promise<void> following_;
 };
 
