@@ -178,8 +178,6 @@ class JsonWriter {
 
 }  // namespace
 
-// An unset struct is written with its default values. For a struct that contains itself, such as
-// the node of a tree, that would never end, so it is written as null.
 bool IsRecursiveStruct(capnp::Type type) {
   // A generic struct can have new arguments at each level, so that no type is ever seen twice.
   constexpr size_t kStructsMax = 256;
