@@ -8,11 +8,13 @@
 #include "troupe/actors/who_calls.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 constexpr size_t kWokenAtOnce = 128;  // Each reader writes. The worker's other work goes between.
+constexpr absl::Duration kFeedRestMax = absl::Seconds(10);  // The topic must not seem dead.
 
 std::string UserAsJson(const CallMetadata& publisher) {
   const CallerInfo who = WhoCalls(publisher);
@@ -130,18 +132,23 @@ Task<void> TopicFeed::FollowEnd() {
     auto awaited = reader_.Await(end_);
     const TopicPage page = co_await awaited;
     end_ = Learn(when_asked, page) ? page.end() : known_.span.end();
-    if (shared_.on_new_message) NoteNew(page);
+    const absl::Duration rest = shared_.on_new_message ? NoteNew(page) : absl::ZeroDuration();
     auto woken = Wake(at_end_);
     co_await woken;
+    if (rest == absl::ZeroDuration()) continue;
+    auto pause = shared_.host.timer().afterDelay(ToKj(std::min(rest, kFeedRestMax)));
+    co_await pause;
   }
 }
 
-void TopicFeed::NoteNew(const TopicPage& page) {
+absl::Duration TopicFeed::NoteNew(const TopicPage& page) {
+  absl::Duration rest;
   for (size_t i = 0; i < page.owners.size(); ++i) {
     const MessageCache::Message* const message = Find(page.first + i);
     if (message != nullptr && page.owners[i] != 0)
-      shared_.on_new_message(topic_, page.owners[i], message->json.size());
+      rest += shared_.on_new_message(topic_, page.owners[i], message->json.size());
   }
+  return rest;
 }
 
 void TopicFeed::Want(uint64_t number) {

@@ -39,7 +39,7 @@ class TopicFeed {
   };
 
   Task<void> FollowEnd();
-  void NoteNew(const TopicPage& page);
+  absl::Duration NoteNew(const TopicPage& page);
   void Want(uint64_t number);
   Task<void> FetchWanted();
   Task<void> Fetch(uint64_t number);

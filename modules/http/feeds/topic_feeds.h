@@ -72,8 +72,9 @@ class TopicFeeds {
                                       std::function<void()> wake);
 
   // `note` learns of each message that a user of a public port has caused, when it is new and about
-  // to go to all readers. `owner` is as in TopicPage::owners.
-  using Note = std::function<void(const ActorId& topic, uint64_t owner, size_t bytes)>;
+  // to go to all readers. `owner` is as in TopicPage::owners. It returns for how long the feed
+  // should then rest before it takes further messages.
+  using Note = std::function<absl::Duration(const ActorId& topic, uint64_t owner, size_t bytes)>;
   void OnNewMessage(Note note);
 
   struct Counts {

@@ -12,7 +12,7 @@ namespace {
 // Buffers are counted in steps, so that the usual small message needs no lock. The memory that the
 // port allows for each connection covers the first step.
 constexpr size_t kBufferStepBytes = 4 << 10;
-// A workflow publishes for the user who has started it. That user must not wait for hours after it.
+// An owner whom this node holds back hardly gets so far over its rate.
 constexpr absl::Duration kFanOutDebtMax = absl::Seconds(10);
 
 Refusal OverLimit(PublicReason limit, const Owner& owner, size_t most, const char* of_what,
@@ -225,11 +225,13 @@ std::optional<Refusal> PublicLimits::TakeOfRules(absl::Time now, const Owner& ow
   return std::nullopt;
 }
 
-void PublicLimits::ChargeFanOut(absl::Time now, uint64_t owner, size_t deliveries) {
+absl::Duration PublicLimits::ChargeFanOut(absl::Time now, uint64_t owner, size_t deliveries) {
   const std::string key = absl::StrCat(owner);
   const Rate rate = Rate::PerSecond(options_.fan_out_rate);
   const std::lock_guard lock(mutex_);
-  if (fan_out_.Wait(now, key, rate) < kFanOutDebtMax) fan_out_.Charge(now, key, rate, deliveries);
+  if (fan_out_.Wait(now, key, rate) >= kFanOutDebtMax) return rate.each * deliveries;
+  fan_out_.Charge(now, key, rate, deliveries);
+  return absl::ZeroDuration();
 }
 
 std::optional<Refusal> PublicLimits::WhyNoFanOut(absl::Time now, const Owner& owner) {

@@ -111,7 +111,11 @@ class PublicLimits {
   // One small call can cause a message for thousands of readers. ChargeFanOut() charges these
   // deliveries afterwards, to the owner that TopicPage::owners names. WhyNoFanOut() then holds the
   // owner's next calls back.
-  void ChargeFanOut(absl::Time now, uint64_t owner, size_t deliveries);
+  //
+  // An owner who calls through another node is not held back here. Once it is deep in debt,
+  // ChargeFanOut() returns the time for which the topic has to rest instead. Otherwise it returns
+  // 0.
+  absl::Duration ChargeFanOut(absl::Time now, uint64_t owner, size_t deliveries);
   std::optional<Refusal> WhyNoFanOut(absl::Time now, const Owner& owner);
 
   struct Figures {

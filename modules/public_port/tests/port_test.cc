@@ -357,6 +357,19 @@ TEST_P(PublicPortTest, WhoeverCausesAMessagePaysForEachOwnerThatReadsIt) {
   }
 }
 
+TEST_P(PublicPortTest, ATopicThatIsFloodedThroughAnotherNodeIsSlowedDown) {
+  options_.limits.fan_out_rate = 1;
+  Start();
+  PublicPeer reader = Connect("b");
+  ASSERT_THAT(reader.Ask(Events("ann")), Is(200));
+  const absl::Time began = cluster_->world().Now();
+  for (int i = 0; i < 18; ++i) {
+    ASSERT_THAT(Ask(Call("eve", "say", R"({"topic":"ann","text":"x!"})")), Is(200));
+    ASSERT_THAT(reader.ReadUntil("x!"), EndsWith("x!"));
+  }
+  EXPECT_GT(cluster_->world().Now() - began, absl::Seconds(2));
+}
+
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
   options_.origins = {"https://friend.example"};
   options_.pages = {{"index.html", "hello"}, {"js/app.js", "go()"}};

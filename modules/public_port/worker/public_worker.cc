@@ -66,8 +66,15 @@ PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
   calls.hides_type = [this](uint64_t type) { return !users.NamesType(type); };
   topics.feeds().OnNewMessage([this](const ActorId& topic, uint64_t owner, size_t bytes) {
     const auto id = Subscriptions::IdOf(LanguageInKey(topic.key), NameInKey(topic.key));
-    limits.ChargeFanOut(self.Now(), owner,
-                        subscriptions.CountReaders(id) * PublicLimits::CostOf(bytes));
+    const absl::Duration rest = limits.ChargeFanOut(
+        self.Now(), owner, subscriptions.CountReaders(id) * PublicLimits::CostOf(bytes));
+    if (rest > absl::ZeroDuration()) {
+      refusals.Note({PublicReason::kFanOut,
+                     absl::StrCat("the topic ", std::string(NameInKey(topic.key)),
+                                  " is slowed down, because a publisher is far over its rate")},
+                    {});
+    }
+    return rest;
   });
 }
 
