@@ -11,6 +11,7 @@
 
 #include "absl/strings/escaping.h"
 #include "club.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/http/json/json_calls.h"
@@ -146,10 +147,11 @@ TEST_F(PublicUsersTest, ARememberedTokenExpiresAndEndsReading) {
   EXPECT_EQ(end_of_reading, Identify(token));
 }
 
-TEST_F(PublicUsersTest, CallsCarryOnlyTheChosenClaims) {
+TEST_F(PublicUsersTest, CallsCarryTheAddressAndOnlyTheChosenClaims) {
   options.passed_claims = {"b"};
   Start();
-  EXPECT_EQ(Login("ann")->metadata, MetadataOfUser("ann", {{"b", "2"}}));
+  EXPECT_EQ(Login("ann")->metadata,
+            MetadataOfUser("ann", {{"b", "2"}}).With(kCallerAddress, kAddress));
   EXPECT_THAT(Identify(Token("\x1b[2J")), HasSubstr("without control characters"));
 }
 
