@@ -25,6 +25,7 @@ start() {
   says public=http cat log
   public=$(sed -n 's/.* ready .*public=//p' log)
   own=http://$(sed -n 's/.* ready .*address=\([^ ]*\).*/\1/p' log)
+  for _ in {1..600}; do [[ $(curl -s "$own/ready") == *"list of bans"* ]] || break; sleep 0.05; done
 }
 
 says "would take tokens without encryption" "${node[@]}" --public-listen 0.0.0.0:0
