@@ -21,13 +21,11 @@ build:
 requirements:
   build: [ "${{ compiler('cxx') }}", "${{ compiler('c') }}", "${{ stdlib('c') }}", cmake, ninja, pkg-config ]
   host: [ capnproto, libuv, libabseil, openssl, zlib, rocksdb, gtest, gmock, tomlplusplus, nlohmann_json, xxhash ]
-  # troupe's libraries are static, so a user's program links all of these. Code that Cap'n Proto has
-  # generated fits only the same version, and the others have no stable ABI either.
+  # troupe's libraries are static, so a user's program links the libraries above, too. conda-forge's
+  # packages add themselves to `run`, with the versions that fit. xxHash is used only as a header.
+  ignore_run_exports:
+    by_name: [ xxhash ]
   run:
-    - ${{ pin_compatible("capnproto", exact=True) }}
-    - ${{ pin_compatible("libabseil", upper_bound="x.x") }}
-    - ${{ pin_compatible("rocksdb", upper_bound="x.x") }}
-    - ${{ pin_compatible("gtest", upper_bound="x.x.x") }}
     - gmock
     - zlib
     - gxx ${{ cxx_compiler_version }}.*
