@@ -30,8 +30,7 @@ struct ActorOptions {
   state @0 :Text;
   # `state` is the name of the struct in which the actor's state is saved. The struct must be in the
   # same file. Without `state`, that is, with `$Troupe.actor()`, the actor has no saved state: it
-  # begins again each time that it has been removed from memory. Only its StateMaps (state_map.h)
-  # are kept.
+  # begins again each time that it has been removed from memory.
 }
 
 annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;

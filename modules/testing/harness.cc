@@ -429,8 +429,8 @@ void Harness::PrintTurns() {
   std::cerr << "troupe: the last turns, seed " << options_.seed << ":"
             << (turns.empty() ? " there were none" : turns) << std::endl;
   if (options_.renewal != Renewal::kAfterEachTurn || turns.empty()) return;
-  std::cerr << "troupe: after each of these turns, the actor got a new object, which loaded what "
-               "Save had written. If a value is missing above, Save does not write it."
+  std::cerr << "troupe: after each of these turns, the actor got a new object, with only its saved "
+               "state. If a value is missing above, keep it in state_, or write it in Save()."
             << std::endl;
 }
 
