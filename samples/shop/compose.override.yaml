@@ -14,6 +14,6 @@ services:
   n3: {<<: *shop, ports: ["127.0.0.1:8003:8000"]}
   payments:
     image: python:3-alpine
-    init: true
+    stop_signal: SIGINT
     command: python3 /provider.py 0.0.0.0:8900
     volumes: ["./provider.py:/provider.py:ro"]
