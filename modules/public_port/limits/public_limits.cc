@@ -78,12 +78,12 @@ void Seat::GiveTo(const Owner& owner) {
 std::optional<Refusal> Seat::Forward(absl::Time now, const std::string& address) {
   if (address == forwarded_) return std::nullopt;
   const std::lock_guard lock(limits_.mutex_);
+  GiveTo(Owner("", address));  // Also if it is refused, because the refusal may have to wait.
   if (forwarded_.empty()) {
     if (auto why = limits_.TakeConnection(now, address)) return why;
     charged_ = address;
   }
   forwarded_ = address;
-  GiveTo(Owner("", address));
   return std::nullopt;
 }
 

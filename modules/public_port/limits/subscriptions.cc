@@ -90,8 +90,8 @@ absl::Duration Subscriptions::WaitToRead(absl::Time now, const Owner& owner) {
   return wait;
 }
 
-void Subscriptions::ChargeRead(absl::Time now, const Owner& owner, size_t bytes) {
-  reads_.Charge(now, owner.text(), ReadRateOf(owner), PublicLimits::CostOf(bytes));
+void Subscriptions::ChargeRead(absl::Time now, const Owner& owner, size_t messages, size_t bytes) {
+  reads_.Charge(now, owner.text(), ReadRateOf(owner), messages + PublicLimits::CostOf(bytes) - 1);
 }
 
 }  // namespace troupe

@@ -54,7 +54,7 @@ class Subscriptions {
   // A reader pays for what it reads, from a rate of its own, so that a busy topic never holds up
   // the reader's calls. It should wait for WaitToRead() once before each write.
   absl::Duration WaitToRead(absl::Time now, const Owner& owner);
-  void ChargeRead(absl::Time now, const Owner& owner, size_t bytes);
+  void ChargeRead(absl::Time now, const Owner& owner, size_t messages, size_t bytes);
 
  private:
   using OwnerId = size_t;

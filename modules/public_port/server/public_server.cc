@@ -20,6 +20,8 @@ constexpr size_t kUncountedPerSecond = 1000;  // Takes a few percent of a core.
 // A page is only copied, which takes much less time than writing as many bytes of JSON.
 constexpr size_t kPageBytesPerByte = 8;
 constexpr absl::Duration kPaceMax = absl::Seconds(10);
+// How long an evicted connection may stay for its last answer.
+constexpr kj::Duration kLastAnswerTime = 20 * kj::MILLISECONDS;
 
 // Leaves out the query, which may hold a token.
 std::string PathForLog(const HttpRequest& request) {
@@ -34,10 +36,11 @@ Refusal UnknownPath(const HttpRequest& request) {
 
 struct PublicServer::Connection {
   Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from,
-             Seat& its_seat)
+             Seat& its_seat, kj::Canceler& its_answering)
       : peer(from),
         via(worker.shared.proxies.Has(from) ? Via::kProxy : Via::kDirect),
         seat(its_seat),
+        answering(its_answering),
         http(worker.host.timer(), nullptr, kj::mv(stream),
              {kPublicHeadBytes, worker.options.limits.body_bytes}) {
     http.on_held = [this](size_t bytes) { seat.HoldBytes(bytes); };
@@ -46,6 +49,7 @@ struct PublicServer::Connection {
   const std::string peer;
   const Via via;
   Seat& seat;
+  kj::Canceler& answering;  // Has the request that a proxy waits for, if there is one.
   HttpConnection http;
   std::string address;        // Of the client that has sent the last request.
   bool script_reads = false;  // The page that has sent the present request may read the answer.
@@ -63,29 +67,43 @@ void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer, kj::
                               {.address = worker_.shared.proxies.ClientOf(peer)});
         return kj::mv(e);
       });
-  auto evicted = seat->WhenEvicted(host).then([this](Seat::Eviction&& eviction) {
-    worker_.refusals.Note(eviction.why, {eviction.owner.user(), eviction.owner.address()});
-  });
-  auto served = opened
-                    .then([this, peer, &seat = *seat](kj::Own<kj::AsyncIoStream> open) {
-                      return Serve(kj::mv(open), peer, seat);
-                    })
-                    .exclusiveJoin(kj::mv(evicted));
-  tasks_.add(served.attach(kj::mv(seat)).catch_([&host](kj::Exception&& e) {
+  auto answering = kj::heap<kj::Canceler>();
+  auto evicted = seat->WhenEvicted(host).then(
+      [this, &answering = *answering](Seat::Eviction&& eviction) -> kj::Promise<void> {
+        worker_.refusals.Note(eviction.why, {eviction.owner.user(), eviction.owner.address()});
+        if (answering.isEmpty()) return kj::READY_NOW;
+        answering.cancel("evicted");
+        return worker_.host.timer().afterDelay(kLastAnswerTime);
+      });
+  auto serve = [this, peer, &seat = *seat,
+                &answering = *answering](kj::Own<kj::AsyncIoStream> open) {
+    return Serve(kj::mv(open), peer, seat, answering);
+  };
+  auto served = opened.then(kj::mv(serve)).exclusiveJoin(kj::mv(evicted));
+  tasks_.add(served.attach(kj::mv(seat), kj::mv(answering)).catch_([&host](kj::Exception&& e) {
     host.log().Debug("a public connection has ended", {{"reason", Words(e)}});
   }));
 }
 
 // Answers HTTP requests until the connection ends, or one of them turns it into a WebSocket.
 kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
-                                      Seat& seat) {
-  auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer, seat);
+                                      Seat& seat, kj::Canceler& answering) {
+  auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer, seat, answering);
   connection->http.on_bad_head = [this, &open = *connection](const HttpReply& reply) {
     worker_.refusals.ForPublic(reply, "the head of a request",
                                {.address = worker_.shared.proxies.ClientOf(open.peer)});
   };
-  auto served =
-      connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
+  auto answer = [this, &open = *connection] {
+    if (open.via == Via::kDirect) return Answer(open);
+    // A proxy takes a request without an answer for a failure of the node, and then sends it nobody
+    // for a while. So the request of an evicted connection is answered.
+    return open.answering.wrap(Answer(open)).catch_([](kj::Exception&&) {
+      HttpReply reply = Problem(503, "this server has no room for the request", "overloaded");
+      reply.closes = true;
+      return reply;
+    });
+  };
+  auto served = connection->http.Serve(kj::mv(answer)).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
     // A socket may stay for hours, so it does not keep the buffers of the HTTP connection.
     return kj::mv(connection->socket);
@@ -136,6 +154,14 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const PublicPath path = route.id;
   connection.address =
       worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
+  // The seat moves to the client before any answer can wait, or a client could fill the port in the
+  // proxy's name. Only the proxy's own health checks count for nobody.
+  const absl::Time now = worker_.self.Now();
+  const bool is_own_check =
+      (path == kHealth || path == kReady) && request.Header("x-forwarded-for").empty();
+  const auto not_forwarded = connection.via == Via::kProxy && !is_own_check
+                                 ? connection.seat.Forward(now, connection.address)
+                                 : std::nullopt;
   const auto foreign = WhyNotOrigin(worker_.options, request, connection.via);
   connection.script_reads = !foreign;
   if (auto why = WhyNotMethod(route.methods, request))
@@ -151,11 +177,7 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
   if (!drain_.fulfiller->isWaiting()) return Refuse(connection, NotReady());
 
-  const absl::Time now = worker_.self.Now();
-  if (connection.via == Via::kProxy) {
-    if (auto why = connection.seat.Forward(now, connection.address))
-      return Refuse(connection, *why);
-  }
+  if (not_forwarded) return Refuse(connection, *not_forwarded);
   if (auto why = WhyNotThisCluster(worker_, request)) return *why;
   // The address has paid for the connection, which can be upgraded only once. So users can open
   // sockets even while an anonymous client behind the same router uses up its rate of requests.

@@ -31,7 +31,8 @@ class PublicServer {
 
  private:
   struct Connection;
-  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer, Seat& seat);
+  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer, Seat& seat,
+                          kj::Canceler& answering);
   kj::Promise<HttpReply> Answer(Connection& connection);
   kj::Promise<HttpReply> Pace(Connection& connection, HttpReply reply);
   kj::Promise<HttpReply> Route(Connection& connection);

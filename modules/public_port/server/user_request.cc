@@ -35,7 +35,9 @@ kj::Promise<std::string> NextInTurn(PublicWorker& worker, EndingEvents& events,
                                     const Owner& owner) {
   auto next = [&worker, &events, &owner] {
     return events.Next().then([&worker, &owner](std::string&& text) {
-      worker.subscriptions.ChargeRead(worker.self.Now(), owner, text.size());
+      size_t events = 0;  // Each ends with an empty line.
+      for (size_t end = 0; (end = text.find("\n\n", end)) != text.npos; end += 2) ++events;
+      worker.subscriptions.ChargeRead(worker.self.Now(), owner, events, text.size());
       return std::move(text);
     });
   };

@@ -169,15 +169,18 @@ void StandingRequests::MarkDue(uint64_t id) {
 
 void StandingRequests::Refill() {
   if (due_.empty() || !self_.endpoint.has_room() || !MayRead()) return;
-  size_t bytes = 0;
+  size_t messages = 0, bytes = 0;
   while (!due_.empty() && self_.endpoint.has_room()) {
     Entry& entry = *entries_.at(due_.front());
     due_.erase(due_.begin());
     bool more = true;
-    while (more && self_.endpoint.has_room()) more = PushNext(entry, bytes);
+    while (more && self_.endpoint.has_room()) {
+      more = PushNext(entry, bytes);
+      if (more) ++messages;
+    }
     if (more) due_.push_back(entry.id);
   }
-  if (bytes > 0) worker_.subscriptions.ChargeRead(worker_.self.Now(), self_.owner, bytes);
+  if (bytes > 0) worker_.subscriptions.ChargeRead(worker_.self.Now(), self_.owner, messages, bytes);
 }
 
 // A socket that has waited reads without asking again. So the sockets of one owner take turns, and

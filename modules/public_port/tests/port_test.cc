@@ -199,6 +199,22 @@ TEST_P(PublicPortTest, BehindAProxyEachClientCountsForItself) {
   EXPECT_TRUE(first.ended);
 }
 
+TEST_P(PublicPortTest, AProxyGetsAnAnswerToTheRequestOfAnEvictedConnection) {
+  options_.limits = {.address_connections = 1};
+  options_.proxies = {"10.0.0.0/8"};
+  options_.users.anonymous = {"Stall.slow/*"};
+  Start();
+  const std::string client = "X-Forwarded-For: 1.1.1.1\r\n";
+  PublicPeer first = Connect(), second = Connect();
+  first.Send(Post("/actors/Stall/x/slow", R"({"ms":9000})", client));
+  cluster_->Run(absl::Seconds(1));
+  // Even a request that is never refused counts for its client, and not for the proxy.
+  EXPECT_THAT(second.Ask(Get("/health", client)), Is(200));
+  EXPECT_THAT(first.ReadAnswer(), Is(503, "no room for the request"));
+  first.ReadSome(absl::Seconds(1));
+  EXPECT_TRUE(first.ended);
+}
+
 TEST_P(PublicPortTest, ConnectionsAreLimitedAndCountNoMoreWhenClosed) {
   options_.limits = {.user_connections = 1, .connections = 3, .body_bytes = 9};
   Start();
