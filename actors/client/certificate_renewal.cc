@@ -1,13 +1,52 @@
 #include "troupe/actors/client/certificate_renewal.h"
 
 #include <filesystem>
+#include <span>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/runtime/data_directory.h"
 #include "troupe/runtime/reread.h"
 #include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
+namespace {
+
+constexpr char kRevocationsFile[] = "revocations";  // In the data directory: a copy of ca.crl.
+
+}  // namespace
+
+absl::Status CertificateRenewal::RememberRevocations() {
+  if (machine_.data_directory() == nullptr) return absl::OkStatus();
+  const auto stored = machine_.data_directory()->Read(kRevocationsFile);
+  absl::Status checked = stored.status();
+  Certificates before = current_;
+  before.revoked.clear();
+  if (stored.ok() && stored->has_value()) {
+    before.revoked.assign(reinterpret_cast<const char*>((*stored)->data()), (*stored)->size());
+    checked = CheckRenewal(before, current_, directory_);
+  }
+  if (!checked.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        checked.message(), ". If the earlier revocations are meant to end, delete the ", "file \"",
+        kRevocationsFile, "\" in the data directory"));
+  }
+  stored_revocations_ = before.revoked;
+  StoreRevocations().wait(machine_.wait_scope());
+  return absl::OkStatus();
+}
+
+// A full disk must not delay a revocation. So the list is in use before it is stored, and the next
+// Look() tries again after an error.
+kj::Promise<void> CertificateRenewal::StoreRevocations() {
+  if (!stored_revocations_ || *stored_revocations_ == current_.revoked) return kj::READY_NOW;
+  const auto bytes = std::as_bytes(std::span(current_.revoked));
+  return machine_.data_directory()
+      ->Write(kRevocationsFile, {bytes.begin(), bytes.end()})
+      .then([this, lists = current_.revoked] { stored_revocations_ = lists; },
+            [](kj::Exception&&) {});
+}
 
 kj::Promise<void> CertificateRenewal::Look() {
   using Found = absl::StatusOr<Certificates>;
@@ -20,7 +59,8 @@ kj::Promise<void> CertificateRenewal::Look() {
     if (checked.ok()) checked = CheckRenewal(current, *found, directory);
     return checked.ok() ? found : Found(checked);
   };
-  return Reread(machine_.control(), read, [this](Found found) { TakeUp(std::move(found)); });
+  return Reread(machine_.control(), read, [this](Found found) { TakeUp(std::move(found)); })
+      .then([this] { return StoreRevocations(); });
 }
 
 kj::Promise<void> CertificateRenewal::Run() {

@@ -3,6 +3,7 @@
 // For one event loop only.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "kj/async.h"
@@ -24,6 +25,11 @@ class CertificateRenewal {
         check_(check) {}
   KJ_DISALLOW_COPY(CertificateRenewal);
 
+  // For a node that starts. Returns an error if its data directory has seen a newer revocation list
+  // than that of `current`. From now on, the data directory keeps each list that is in use. Blocks
+  // until it has the first.
+  absl::Status RememberRevocations();
+
   // Reads the certificates in the directory. If they have changed, new connections of this process
   // use them. If `check` refuses them, logs a warning, and the current certificates stay in use.
   kj::Promise<void> Look();
@@ -32,11 +38,14 @@ class CertificateRenewal {
 
  private:
   void TakeUp(absl::StatusOr<Certificates> read);
+  kj::Promise<void> StoreRevocations();
 
   UvMachine& machine_;
   const std::string directory_;
   Certificates current_;
   const CertificateCheck check_;
+  // The revocation lists in the data directory. Not set for a process that keeps none.
+  std::optional<std::string> stored_revocations_;
   bool gone_ = false;  // The directory did not exist at the last look.
 };
 

@@ -350,8 +350,11 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
                   1);
   }
   std::optional<CertificateRenewal> renewal;
-  if (certificates)
+  if (certificates) {
     renewal.emplace(**machine, *settings.certificates, *certificates, &CheckNodeCertificates);
+    if (const absl::Status kept = renewal->RememberRevocations(); !kept.ok())
+      return Refuse(absl::StrCat(kept.message(), " (setting certs)"), 2);
+  }
   return RunOn(**machine, settings, renewal ? &*renewal : nullptr);
 }
 

@@ -113,6 +113,36 @@ TEST_F(CertificateLife, AnOlderRevocationListIsRefused) {
               HasSubstr("ca.crl is older than the one in use"));
 }
 
+TEST_F(CertificateLife, ARestartDoesNotUndoARevocation) {
+  Troupe("certs --client ann " + certs());
+  Troupe("certs --client bob " + certs());
+  Troupe("certs revoke ann " + certs());
+  Shell("cp certs/node/ca.crl older");
+  auto plan = Plan(1);
+  plan.arguments.insert(plan.arguments.end(), {"--data-dir", directory_ + "/data"});
+  ClusterProcesses nodes(plan);
+  nodes.StartAll();
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "ready"));
+  Troupe("certs revoke bob " + certs());
+  Reload(nodes, 0, 1);
+  const auto is_stored = [this] {
+    const std::string line = "\"$(tail -n 3 certs/node/ca.crl | head -n 1)\"";
+    return Shell("grep -rqF " + line + " data").find("code 0") != std::string::npos;
+  };
+  for (const auto end = absl::Now() + kLimit; !is_stored();) ASSERT_LT(absl::Now(), end);
+  nodes.Kill(0, SIGKILL);
+
+  const auto start = [this] {
+    return Shell(absl::StrCat("timeout 60 ", TROUPE_HELLO,
+                              " --name n1 --listen 127.0.0.1:0 --certs certs/node --data-dir data"));
+  };
+  Shell("cp older certs/node/ca.crl");
+  EXPECT_THAT(start(),
+              AllOf(HasSubstr("ca.crl is older than the one in use"), HasSubstr("code 2")));
+  Shell("rm certs/node/ca.crl");
+  EXPECT_THAT(start(), AllOf(HasSubstr("ca.crl is gone"), HasSubstr("delete the file")));
+}
+
 TEST_F(CertificateLife, AClientTakesARenewalOfAForeignAuthorityOnlyIfItHadOne) {
   Troupe("certs " + directory_ + "/other");
   Sign("foreign", "client", "other/authority/ca");
