@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "capnp/dynamic.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/rpc/segments.h"
 #include "troupe/rpc/status.h"
@@ -17,7 +18,7 @@ kj::Exception MakeDeclared(const ErrorClass& known, capnp::StructSchema schema,
     Throw(Failed(absl::StrCat("the error ", name, " cannot be sent: expected no refs and at most ",
                               kErrorValueBytesMax, " bytes; it has ", encoded.size_bytes())));
   }
-  kj::Exception error = CalleeError(kj::Exception::Type::FAILED, kj::str(name, root).cStr());
+  kj::Exception error = CalleeError(kj::Exception::Type::FAILED, name + TextWithoutSecrets(root));
   AttachValue(error, {known.id, std::string(encoded.bytes())}, &known);
   return error;
 }

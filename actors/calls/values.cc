@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/runtime/error.h"
 #include "troupe/runtime/fail.h"
 
@@ -94,6 +95,10 @@ void ThrowNotChosen(const char* member) {
 
 void ThrowUnknownMember(const char* type) {
   Throw(Failed(absl::StrCat(type, " cannot be written: its union has a member of a newer schema")));
+}
+
+std::string TextOfRoot(capnp::MessageBuilder& message, capnp::StructSchema schema) {
+  return TextWithoutSecrets(message.getRoot<capnp::DynamicStruct>(schema).asReader());
 }
 
 }  // namespace troupe::plain

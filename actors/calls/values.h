@@ -21,6 +21,7 @@
 #include "capnp/any.h"
 #include "capnp/blob.h"
 #include "capnp/message.h"
+#include "capnp/schema.h"
 #include "troupe/actors/calls/any_capability.h"
 #include "troupe/actors/containers.h"
 
@@ -351,13 +352,16 @@ class Union {
   std::variant<Members..., uint16_t> member_;
 };
 
-// Prints a generated Value as Cap'n Proto prints its struct, for example for a failed test.
+std::string TextOfRoot(capnp::MessageBuilder& message, capnp::StructSchema schema);
+
+// Prints a generated Value as Cap'n Proto prints its struct, for example for a failed test. Hides
+// the fields with $Troupe.secret.
 template <typename Wire, typename Stream>
 Stream& Print(Stream& out, const auto& value) {
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<Wire>();
   value.Write(root);
-  out << root.toString().flatten().cStr();
+  out << TextOfRoot(message, capnp::Schema::from<Wire>());
   return out;
 }
 

@@ -8,9 +8,9 @@ troupe_module(http MODULES metrics patterns queries DEPENDS CapnProto::kj-http P
     server/http_routes.h server/node_pages.h
   PRIVATE_INCLUDES actors/calls/call.h actors/calls/limits.h actors/names/workflow_ids.h
     actors/node/node_workers.h actors/schemas.capnp.h actors/schemas/encode_schema.h
-    actors/schemas/value_form.h actors/worker/text_protocol.h actors/worker/worker_self.h
-    patterns/group.capnp.h patterns/topic.capnp.h patterns/topics/named_key.h
-    patterns/topics/topic_message.h patterns/topics/topic_place.h patterns/topics/topic_reader.h
-    rpc/peer_buffers.h rpc/send_and_close.h runtime/machine_figures.h runtime/program_build.h
-    runtime/tls/strangers.h runtime/tls/wrong_protocol.h)
+    actors/schemas/secrets.h actors/schemas/value_form.h actors/worker/text_protocol.h
+    actors/worker/worker_self.h patterns/group.capnp.h patterns/topic.capnp.h
+    patterns/topics/named_key.h patterns/topics/topic_message.h patterns/topics/topic_place.h
+    patterns/topics/topic_reader.h rpc/peer_buffers.h rpc/send_and_close.h runtime/machine_figures.h
+    runtime/program_build.h runtime/tls/strangers.h runtime/tls/wrong_protocol.h)
 target_include_directories(troupe_http SYSTEM PRIVATE ${NLOHMANN_JSON_INCLUDE_DIR})

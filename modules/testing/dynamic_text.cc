@@ -4,9 +4,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
+#include "troupe/runtime/hashed_id.h"
 
 namespace troupe::testing {
 namespace {
@@ -67,8 +70,11 @@ struct Writer {
   std::string Struct(capnp::DynamicStruct::Reader value) const {
     std::vector<std::string> fields;
     auto add = [&](capnp::StructSchema::Field field) {
-      fields.push_back(
-          absl::StrCat(field.getProto().getName().cStr(), " = ", Any(value.get(field))));
+      std::string text = Any(value.get(field));
+      // Tests compare these texts to find what has changed, so different secrets must differ.
+      if (IsSecret(field))
+        text = absl::StrFormat("<secret %08x>", static_cast<uint32_t>(HashedId(text).lo));
+      fields.push_back(absl::StrCat(field.getProto().getName().cStr(), " = ", text));
     };
     for (auto field : value.getSchema().getNonUnionFields()) {
       if (value.has(field) || FormOf(field.getType()) != ValueForm::kPlain) add(field);

@@ -4,5 +4,5 @@ troupe_module(workflows MODULES fetch metrics state_map ROOMS . run
   PRIVATE_INCLUDES actors/activation/actor_parts.h actors/activation/framework_methods.h
     actors/calls/part_method.h actors/channels/held_letter.h actors/channels/letter.h
     actors/channels/notes.h actors/names/workflow_ids.h actors/node/status_of_node.h
-    runtime/deferred.h runtime/handoff.h runtime/program_build.h runtime/recycled_promise.h
-    state_map/tree/page_tree.h)
+    actors/schemas/secrets.h runtime/deferred.h runtime/handoff.h runtime/program_build.h
+    runtime/recycled_promise.h state_map/tree/page_tree.h)

@@ -118,7 +118,7 @@ Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view j
 std::string JsonCalls::Show(capnp::StructSchema schema, kj::ArrayPtr<const kj::byte> message) {
   if (message.size() == 0) return "{...}";
   IncomingMessage incoming(Payload::Own(CopyWords(message)), Share(origin_));
-  return ToJson(incoming.root().getAs<capnp::DynamicStruct>(schema), *map_());
+  return ToJsonWithoutSecrets(incoming.root().getAs<capnp::DynamicStruct>(schema), *map_());
 }
 
 kj::Promise<std::string> JsonCalls::State(SharedSchema schema, const ActorId& actor,
@@ -131,7 +131,7 @@ kj::Promise<std::string> JsonCalls::State(SharedSchema schema, const ActorId& ac
         IncomingMessage state(std::move(payload), Share(origin_));
         auto root = state.root();
         if (root.isNull()) return "null";
-        return ToJson(root.getAs<capnp::DynamicStruct>(*schema->state()), *map);
+        return ToJsonWithoutSecrets(root.getAs<capnp::DynamicStruct>(*schema->state()), *map);
       });
 }
 

@@ -11,8 +11,8 @@ Json JsonOf(const ListedActor& actor, const ActorQuery& query, const TypeSchema&
                            {"key", actor.key},
                            {"bytes", actor.bytes}});
   if (!query.with_state) return out;
-  return out.Add(
-      {{"state", Json::Raw(ToJson(actor.root().getAs<capnp::DynamicStruct>(*type.state()), map))}});
+  return out.Add({{"state", Json::Raw(ToJsonWithoutSecrets(
+                                actor.root().getAs<capnp::DynamicStruct>(*type.state()), map))}});
 }
 
 }  // namespace troupe

@@ -39,6 +39,9 @@ bool IsRecursiveStruct(capnp::Type type);
 
 // Returns the message as JSON, in one line. `map` has the names of the actor types.
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map);
+// Like ToJson(), but writes "<secret>" for each field with $Troupe.secret. Use it for all readers
+// but those to whom the message was sent: for traces, dead letters and views of states.
+std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map);
 
 // Reads a JSON object into `out`. Fields that are missing keep their default values. If the message
 // contains refs, `refs` sends the calls that are made by these refs. Throws FAILED, naming the

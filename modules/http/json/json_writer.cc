@@ -13,6 +13,7 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_message.h"
@@ -25,7 +26,10 @@ constexpr int64_t kExactInteger = int64_t{1} << 53;  // Above this, JavaScript r
 
 class JsonWriter {
  public:
-  JsonWriter(const ClusterState& map, std::string& out) : map_(map), out_(out) {}
+  enum class Secrets : uint8_t { kShown, kHidden };
+
+  JsonWriter(const ClusterState& map, Secrets secrets, std::string& out)
+      : map_(map), secrets_(secrets), out_(out) {}
 
   void WriteFields(capnp::DynamicStruct::Reader value) {
     out_ += '{';
@@ -34,7 +38,11 @@ class JsonWriter {
       if (!first) out_ += ',';
       first = false;
       absl::StrAppend(&out_, "\"", field.getProto().getName().cStr(), "\":");
-      WriteField(value, field);
+      if (secrets_ == Secrets::kHidden && IsSecret(field)) {
+        out_ += QuotedJson(kHiddenSecret);
+      } else {
+        WriteField(value, field);
+      }
     };
     for (auto field : value.getSchema().getNonUnionFields()) add(field);
     KJ_IF_MAYBE (member, value.which()) add(*member);
@@ -173,6 +181,7 @@ class JsonWriter {
   }
 
   const ClusterState& map_;
+  const Secrets secrets_;
   std::string& out_;
 };
 
@@ -196,7 +205,13 @@ bool IsRecursiveStruct(capnp::Type type) {
 
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
   std::string out;
-  JsonWriter(map, out).WriteFields(message);
+  JsonWriter(map, JsonWriter::Secrets::kShown, out).WriteFields(message);
+  return out;
+}
+
+std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map) {
+  std::string out;
+  JsonWriter(map, JsonWriter::Secrets::kHidden, out).WriteFields(message);
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "capnp/dynamic.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/runtime/program_build.h"
 
 namespace troupe::workflows {
@@ -90,7 +91,8 @@ std::string TextOfSignal(WorkflowPart& part, const Input& signal) {
   KJ_IF_MAYBE (method, part.actor.type().interface.findMethodByName(signal.name.c_str())) {
     IncomingMessage message(Payload::Own(CopyWords(signal.signal_message())),
                             part.actor.origins.OfTurns());
-    return Cut(kj::str(message.root().getAs<capnp::DynamicStruct>(method->getParamType())).cStr());
+    return Cut(
+        TextWithoutSecrets(message.root().getAs<capnp::DynamicStruct>(method->getParamType())));
   }
   return "";
 }
