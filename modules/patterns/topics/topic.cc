@@ -6,6 +6,7 @@
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/ref.h"
 #include "troupe/patterns/topics/named_key.h"
+#include "troupe/patterns/topics/own_topics.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/patterns/topics/topic_methods.h"
 
@@ -69,8 +70,9 @@ auto UnsubscribeRequest(schema::Topic::Client topic, const ActorId& subscriber) 
 // actor. So the topic takes its call, and the backpressure acts before the call leaves.
 Task<uint64_t> AnyTopic::Publish(Recorder& recorder) const {
   if (actor_ != nullptr) {
-    KeptState& kept = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()")).kept;
-    if (kept.open()) kept.CheckCongestion(id_, kTopicPublish);
+    ActorParts& actor = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()"));
+    if (actor.kept.open()) actor.kept.CheckCongestion(id_, kTopicPublish);
+    OwnTopics::NotePublishing(actor, id_);
   }
   auto sent = PublishRequest(TopicAt(Share(origin_), id_), recorder.messages).send();
   return sent.then([](auto&& results) { return results.getFirst(); });
@@ -92,6 +94,7 @@ void AnyTopic::Tell(Recorder& recorder) const {
   auto told =
       PublishRequest(TopicAt(ModuleContext::Of(*actor_).OneWayOrigin(), id_), recorder.messages)
           .send();
+  OwnTopics::NotePublishing(ActorParts::Of(ModuleContext::Of(*actor_).Access("Tell()")), id_);
 }
 
 void AnyTopic::TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {

@@ -209,7 +209,7 @@ kj::Promise<void> Topic::look(LookContext call) {
 
 kj::Promise<void> Topic::read(ReadContext call) {
   const TopicLog log = TopicPart::Of(context()).log();
-  const TopicSpan& span = log.span();
+  const TopicSpan span = log.SpanOfReaders();
   const uint64_t first =
       span.Locate({call.getParams().getLog(), call.getParams().getFrom()}).place.next;
   std::vector<TopicMessage> messages;

@@ -108,12 +108,22 @@ void TopicLog::CheckSize(Backlog published, const TopicOptions& options) {
                             options.messages_max, " messages and ", most, " bytes for long")));
 }
 
+TopicSpan TopicLog::SpanOfReaders() const {
+  TopicSpan out = span();
+  out.first = std::max(out.first, head_.old);
+  return out;
+}
+
+// Goes on under a new id. Readers keep their places, but feeds drop the messages that they cache.
+void TopicLog::Fork(absl::Time now) {
+  const auto id = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(now)));
+  head_.span.parent = std::exchange(head_.span.log, id == span().log ? id + 1 : id);
+  head_.span.fork = span().next;
+  head_.restored = 0;
+}
+
 void TopicLog::Append(const std::vector<TopicMessage>& messages, absl::Time now) {
-  if (std::exchange(head_.restored, 0) != 0 || span().log == 0) {
-    const auto id = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(now)));
-    head_.span.parent = std::exchange(head_.span.log, id == span().log ? id + 1 : id);
-    head_.span.fork = span().next;
-  }
+  if (head_.restored != 0 || span().log == 0) Fork(now);
   for (const auto& message : messages) {
     std::string row;
     AppendFlat(Stamp{head_.end, absl::ToUnixMillis(now)}, row);
@@ -150,6 +160,14 @@ void TopicLog::Shrink(uint64_t needed, size_t bytes_kept, absl::Time until, size
          absl::FromUnixMillis(StampOf(span().first).published_ms) <= until)
     DeleteOldest();
   if (span().first != before) WriteHead();
+}
+
+void TopicLog::Forget(uint64_t needed, absl::Time now) {
+  if (SpanOfReaders().first == span().next) return;
+  Fork(now);
+  head_.old = head_.young = span().next;
+  while (span().first < std::min(needed, span().next)) DeleteOldest();
+  WriteHead();
 }
 
 void TopicLog::Erase() {

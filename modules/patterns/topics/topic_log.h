@@ -25,6 +25,8 @@ class TopicLog {
   static std::string RestoredHead(std::string_view row);
 
   const TopicSpan& span() const { return head_.span; }
+  // The span without the old and forgotten messages that only wait for a subscribed actor.
+  TopicSpan SpanOfReaders() const;
   uint64_t bytes() const { return head_.bytes; }
   TopicMessage At(uint64_t number) const;
 
@@ -50,6 +52,9 @@ class TopicLog {
   // `until`, while the log has more than `bytes_kept`.
   void Trim(uint64_t needed, const TopicOptions& options);
   void Shrink(uint64_t needed, size_t bytes_kept, absl::Time until, size_t most);
+  // Takes all present messages from the readers, and deletes those before `needed`. Trim() deletes
+  // the others when the subscribed actors have got them.
+  void Forget(uint64_t needed, absl::Time now);
   void Erase();
 
  private:
@@ -58,7 +63,7 @@ class TopicLog {
     uint64_t bytes = 0;
     uint64_t end = 0;       // The Stamp::offset of the next message.
     uint64_t young = 0;     // `span.next` at the last Age().
-    uint64_t old = 0;       // `span.next` at the one before.
+    uint64_t old = 0;       // `span.next` at the one before, or at Forget().
     uint64_t restored = 0;  // 1 from a restore until the next Append().
   };
   struct Stamp {          // The first bytes of a message's row. A TopicRow follows.
@@ -67,6 +72,7 @@ class TopicLog {
   };
   Row RowOf(uint64_t number) const;
   Stamp StampOf(uint64_t number) const;
+  void Fork(absl::Time now);
   void DeleteOldest();
   void WriteHead();
 

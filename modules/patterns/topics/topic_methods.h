@@ -25,5 +25,8 @@ inline constexpr uint16_t kListSubscribersMethod =
     PartMethod(Topics::kTable, 2, kUrgent | kForClients);
 inline constexpr uint16_t kRemoveSubscriberMethod =
     PartMethod(Topics::kTable, 3, kUrgent | kRecorded | kForClients);
+// Erases the messages of a topic whose actor was erased (own_topics.h). It has no parameters. It is
+// not urgent, because it must keep its place among that actor's messages.
+inline constexpr uint16_t kForgetMethod = PartMethod(Topics::kTable, 4, 0);
 
 }  // namespace troupe

@@ -99,6 +99,10 @@ Payload TopicPart::Handle(InboundCall& call) {
     case kSurviveMethod:
       TakeBack(params.root().getAs<schema::TopicSurvivors>());
       return EmptyResults();
+    case kForgetMethod:
+      log().Forget(subscribers().needed(), actor.WallNow());
+      WakeReaders(actor.self);
+      return EmptyResults();
     case kRemoveSubscriberMethod:
       return Remove(ReadActor(params.root().getAs<schema::ActorRef>()));
     default:

@@ -3,6 +3,7 @@
 #include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/patterns/topic_actor.h"
+#include "troupe/patterns/topics/own_topics.h"
 #include "troupe/patterns/topics/topic_methods.h"
 #include "troupe/patterns/topics/topic_part.h"
 #include "troupe/patterns/topics/topic_troubles.h"
@@ -25,14 +26,18 @@ void Topics::AddMethods(FrameworkMethods& methods) const {
   for (const uint16_t id :
        {kReceiptMethod, kSurviveMethod, kListSubscribersMethod, kRemoveSubscriberMethod})
     methods.Add(*this, {id, "a call about subscribers"});
+  methods.Add(*this, {kForgetMethod, "the erasure of a topic's messages"});
 }
 
-// A caller can name this table in a call to any actor.
+// A caller can name this table in a call to any actor, but only a TopicPart takes calls.
 std::unique_ptr<ActorPart> Topics::MakePart(ActorAccess& actor) const {
-  if (actor.id().type != capnp::typeId<schema::Topic>()) return std::make_unique<ActorPart>();
+  if (actor.id().type != capnp::typeId<schema::Topic>())
+    return std::make_unique<OwnTopics>(ActorParts::Of(actor));
   return std::make_unique<TopicPart>(ActorParts::Of(actor));
 }
 
-std::string Topics::RestoredHead(std::string_view row) const { return TopicLog::RestoredHead(row); }
+std::string Topics::RestoredHead(std::string_view row) const {
+  return OwnTopics::IsHead(row) ? std::string(row) : TopicLog::RestoredHead(row);
+}
 
 }  // namespace troupe
