@@ -101,7 +101,8 @@ class RuleReader {
 
  private:
   static constexpr char kForm[] =
-      "expected [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION] [limit COUNT/PERIOD]";
+      "expected [read|history|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION] "
+      "[limit COUNT/PERIOD]";
 
   struct Target {
     std::string type_name, method_name;
@@ -118,6 +119,7 @@ class RuleReader {
 
   bool ReadVerb(const std::string& word) {
     const std::map<std::string, Verb> verbs = {{"read", Verb::kRead},
+                                               {"history", Verb::kHistory},
                                                {"publish", Verb::kPublish},
                                                {"join", Verb::kJoin},
                                                {"pass", Verb::kPass}};
@@ -176,9 +178,10 @@ class RuleReader {
   }
 
   void CheckForCluster() {
-    Expect(rule.verb != Verb::kJoin && rule.verb != Verb::kPass && !rule.question &&
-               rule.needs.empty() && (rule.verb != Verb::kPublish || rule.method.empty()),
-           "only public rules have join, pass, if, and publish with a method");
+    Expect(rule.verb != Verb::kJoin && rule.verb != Verb::kPass && rule.verb != Verb::kHistory &&
+               !rule.question && rule.needs.empty() &&
+               (rule.verb != Verb::kPublish || rule.method.empty()),
+           "only public rules have join, pass, history, if, and publish with a method");
     if (!rule.key) return;
     for (const std::string& claim : rule.key->claims())
       Expect(claim == "user", "a principal has no claims but {user}, which is its name");

@@ -1,7 +1,7 @@
 // Rules: what one kind of caller may do. The permissions of a cluster and the rules of a public
 // port are written in this language, which README.md describes.
 //
-//   [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION [and CONDITION]...]
+//   [read|history|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION [and CONDITION]...]
 //       [limit COUNT/PERIOD [per address]]
 //
 // Pure and immutable. Errors: InvalidArgument, quoting the rule.
@@ -29,6 +29,7 @@ enum class Verb : uint8_t {
   kPublish,  // Likewise.
   kJoin,     // To be present at an actor.
   kPass,     // To name an actor by a ref in parameters.
+  kHistory,  // Beside kRead: to read the messages from before the subscription.
 };
 
 // The names that rules may use.

@@ -16,7 +16,7 @@ constexpr size_t kEventBytesAtOnce = 16 << 10;  // About. A slow reader holds no
 void AppendEvent(const TopicEvent& event, std::string& out) {
   using enum TopicEvent::Kind;
   if (event.kind == kFailed) Throw(kj::cp(*event.error));
-  absl::StrAppend(&out, "id: ", event.place.log, "-", event.place.next - 1);
+  absl::StrAppend(&out, "id: ", event.PlaceText());
   if (event.kind == kMissed)
     absl::StrAppend(&out, "\nevent: missed\ndata: {\"count\":", event.missed, "}");
   if (!event.user.empty()) out.append("\nuser: ").append(event.user);

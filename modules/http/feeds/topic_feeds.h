@@ -19,6 +19,7 @@
 #include <string_view>
 
 #include "kj/exception.h"
+#include "troupe/http/feeds/reader_place.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/patterns/topics/topic_place.h"
 #include "troupe/runtime/host.h"
@@ -40,6 +41,9 @@ struct TopicEvent {
   std::string_view user = {};    // kMessage: as JSON, if a user of the public port has published.
   uint64_t missed = 0;           // kMissed: how many, or 0 if that is not known.
   const kj::Exception* error = nullptr;  // kFailed.
+  uint64_t signature = 0;  // Of `place`. Only the public port sets it (reader_place.h).
+
+  std::string PlaceText() const { return ReaderPlace{place, signature}.ToString(); }
 };
 
 class TopicCursor {

@@ -189,8 +189,8 @@ kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& p
 }
 
 kj::Promise<HttpReply> StreamTopic(HttpTopics& topics, const HttpRequest& request,
-                                   const Identify& identify) {
-  return topics.Open(request, identify).then([](HttpTopics::Opened&& opened) -> HttpReply {
+                                   const Identify& identify, const WrapCursor& wrap) {
+  return topics.Open(request, identify, wrap).then([](HttpTopics::Opened&& opened) -> HttpReply {
     if (opened.events.get() == nullptr) return std::move(opened.problem);
     const auto events = std::make_shared<kj::Own<TopicEvents>>(kj::mv(opened.events));
     return {.events = [events] { return (*events)->Next(); }};

@@ -45,8 +45,11 @@ struct HttpCall {
   SendOptions options = {};
 };
 
-// Answers GET /topics/TYPE/NAME with server-sent events.
+// Answers GET /topics/TYPE/NAME with server-sent events. If `wrap` is set, they come from the
+// cursor that it returns.
+class TopicCursor;
+using WrapCursor = std::function<std::unique_ptr<TopicCursor>(std::unique_ptr<TopicCursor>)>;
 kj::Promise<HttpReply> StreamTopic(HttpTopics& topics, const HttpRequest& request,
-                                   const Identify& identify);
+                                   const Identify& identify, const WrapCursor& wrap = nullptr);
 
 }  // namespace troupe

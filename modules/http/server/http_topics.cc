@@ -1,6 +1,5 @@
 #include "troupe/http/server/http_topics.h"
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/ref.h"
@@ -11,21 +10,6 @@
 
 namespace troupe {
 namespace {
-
-// Returns the place in a topic after the event with this id. An id is, for example,
-// "1760000000000000000-7".
-TopicPlace PlaceAfter(const std::string& id) {
-  TopicPlace out;
-  const size_t dash = id.find('-');
-  const bool valid = dash != id.npos && absl::SimpleAtoi(id.substr(0, dash), &out.log) &&
-                     absl::SimpleAtoi(id.substr(dash + 1), &out.next) && out.next < UINT64_MAX;
-  if (!valid) {
-    Throw(Failed(
-        absl::StrCat("header Last-Event-ID: expected the id of an event, got \"", id, "\"")));
-  }
-  ++out.next;
-  return out;
-}
 
 ActorId TopicOf(const HttpRequest& request, uint64_t language) {
   return {capnp::typeId<schema::Topic>(), NamedKey("topic", request.path[2], language)};
@@ -88,25 +72,27 @@ kj::Promise<void> HttpTopics::Judge(const ActorId& topic, const CallMetadata& re
 }
 
 kj::Promise<HttpTopics::Opened> HttpTopics::Open(const HttpRequest& request,
-                                                 const Identify& identify) {
+                                                 const Identify& identify, const WrapCursor& wrap) {
   const auto language = calls_.TypeNamed(request.path[1]);
   if (!language.ok()) {
     return Opened{{}, Problem(404, std::string(language.status().message()))};
   }
-  TopicPlace place;
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
-                 if (!request.last_event_id.empty()) place = PlaceAfter(request.last_event_id);
-               })) {
-    return Opened{{}, Problem(400, Words(*e))};
+  const auto after = ReaderPlace::Parse(request.last_event_id);
+  if (!after && !request.last_event_id.empty()) {
+    return Opened{{},
+                  Problem(400, absl::StrCat("header Last-Event-ID: expected the id of an event, ",
+                                            "got \"", request.last_event_id, "\""))};
   }
+  const TopicPlace place = after ? after->place : TopicPlace();
   return kj::evalNow([&]() -> kj::Promise<Opened> {
            auto events = kj::heap<TopicEvents>(
                host_, JudgeOf(TopicOf(request, *language), OptionsOf(request, identify).metadata));
            auto begun = calls_.SchemaOf(*language).then([this, &reader = *events, id = *language,
-                                                         name = request.path[2],
-                                                         place](JsonCalls::SharedSchema schema) {
-             const auto follow = [this, id, schema, name, place](std::function<void()> wake) {
-               return feeds_.Follow(id, schema, name, place, std::move(wake));
+                                                         name = request.path[2], place,
+                                                         wrap](JsonCalls::SharedSchema schema) {
+             const auto follow = [this, id, schema, name, place, wrap](std::function<void()> wake) {
+               auto cursor = feeds_.Follow(id, schema, name, place, std::move(wake));
+               return wrap ? wrap(std::move(cursor)) : std::move(cursor);
              };
              return reader.Begin(follow).AsPromise();
            });

@@ -36,7 +36,8 @@ class HttpTopics {
     kj::Own<TopicEvents> events;
     HttpReply problem;
   };
-  kj::Promise<Opened> Open(const HttpRequest& request, const Identify& identify);
+  kj::Promise<Opened> Open(const HttpRequest& request, const Identify& identify,
+                           const WrapCursor& wrap);
 
   TopicFeeds& feeds() { return feeds_; }
 

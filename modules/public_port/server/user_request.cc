@@ -1,4 +1,5 @@
 #include "troupe/public_port/server/user_request.h"
+#include "troupe/public_port/users/reader_start.h"
 
 #include <utility>
 
@@ -147,6 +148,13 @@ Task<HttpReply> UserRequest::Stream() {
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
+  // StreamTopic() refuses a malformed place.
+  ReaderStart start(worker_.calls.map(), user_, wish_,
+                    ReaderPlace::Parse(request_.last_event_id).value_or(ReaderPlace()));
+  auto asked = start.AskRules(worker_.users);
+  auto answer = co_await Settled(asked);
+  if (!answer.ok()) co_return worker_.refusals.OfRules(answer.error(), client());
+  if (start.is_denied()) request_.last_event_id.clear();
   if (auto refusal = seat_.BeginStream()) co_return Refuse(*refusal);
   auto end_stream = kj::defer([&seat = seat_] { seat.EndStream(); });
   const auto topic = Subscriptions::IdOf(wish_.type, wish_.key);
@@ -168,7 +176,8 @@ Task<HttpReply> UserRequest::Stream() {
                        })
                  .exclusiveJoin(kj::mv(end_by_refusal))
                  .attach(kj::mv(counted), kj::mv(evicted.fulfiller), kj::mv(end_stream));
-  auto opened = StreamTopic(worker_.topics, request_, identify_);
+  auto opened = StreamTopic(worker_.topics, request_, identify_,
+                            [start](auto cursor) { return start.Sign(std::move(cursor)); });
   HttpReply reply = co_await opened;
   if (reply.events == nullptr) co_return reply;
   auto events = std::make_shared<EndingEvents>(reply.events, kj::mv(end));

@@ -107,11 +107,9 @@ class SocketMessageReader {
   void ReadPlace() {
     const std::string text = Text("after");
     if (text.empty()) return;
-    const size_t dash = text.find('-');
-    TopicPlace& place = out_.after;
-    if (dash == text.npos || !absl::SimpleAtoi(text.substr(0, dash), &place.log) ||
-        !absl::SimpleAtoi(text.substr(dash + 1), &place.next) || ++place.next == 0)
-      Expected("after", "the place of a message");
+    const auto place = ReaderPlace::Parse(text);
+    if (!place) return Expected("after", "the place of a message");
+    out_.after = *place;
   }
 
   // Returns null if the member is missing, or is of the wrong kind.

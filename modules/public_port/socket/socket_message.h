@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/patterns/topics/topic_place.h"
+#include "troupe/http/feeds/reader_place.h"
 
 namespace troupe {
 
@@ -71,7 +71,7 @@ struct SocketMessage {
   uint64_t oldest = 0;
   bool retried = false;
 
-  TopicPlace after;
+  ReaderPlace after;
 };
 
 }  // namespace troupe

@@ -49,18 +49,24 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   entry.kicked = worker_.bans.WhenKicked(self_.user->name, verb, {wish.type, wish.key})
                      .then([this, &entry](Refusal&& why) { Refuse(entry, self_.Logged(why)); })
                      .eagerlyEvaluate(nullptr);
-  if (!judged) co_return Begin(entry, schema, message.after);
+  if (verb == Verb::kRead)
+    entry.start.emplace(worker_.calls.map(), self_.user, wish, message.after);
+  if (entry.start && entry.start->is_denied()) {
+    kj::Promise<void> may_read = judged ? kj::mv(*judged) : kj::Promise<void>(kj::READY_NOW);
+    judged = may_read.then([this, &entry] { return entry.start->AskRules(worker_.users); });
+  }
+  if (!judged) co_return Begin(entry, schema);
   // A rule may ask a busy actor, for which the other requests do not wait.
   entry.judged =
-      judged->then([this, &entry, schema, from = message.after] { Begin(entry, schema, from); })
+      judged->then([this, &entry, schema] { Begin(entry, schema); })
           .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, self_.ByRules(e)); });
 }
 
-void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from) {
+void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema) {
   if (entry.ended) return;
   Guard(entry);
   const bool reads = entry.wish.verb == Verb::kRead;
-  const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Join(entry); };
+  const auto begin = [&] { reads ? Subscribe(entry, schema) : Join(entry); };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) {
     const bool full = e->getType() == kj::Exception::Type::OVERLOADED;
     Refuse(entry,
@@ -86,9 +92,10 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   return std::nullopt;
 }
 
-void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from) {
-  entry.cursor = worker_.topics.feeds().Follow(entry.wish.type, std::move(language), entry.wish.key,
-                                               from, [this, id = entry.id] { MarkDue(id); });
+void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language) {
+  entry.cursor = entry.start->Sign(
+      worker_.topics.feeds().Follow(entry.wish.type, std::move(language), entry.wish.key,
+                                    entry.start->place(), [this, id = entry.id] { MarkDue(id); }));
   MarkDue(entry.id);
 }
 
@@ -208,7 +215,7 @@ bool StandingRequests::PushNext(Entry& entry, size_t& bytes) {
   }
   const std::string head =
       absl::StrCat(R"({"type":")", event->kind == kStart ? "subscribed" : "message", R"(","id":)",
-                   entry.id, R"(,"place":")", event->place.log, "-", event->place.next - 1, "\"");
+                   entry.id, R"(,"place":")", event->PlaceText(), "\"");
   const auto send = [&](std::initializer_list<std::string_view> parts) {
     self_.endpoint.Send(parts);
     for (const std::string_view part : parts) bytes += part.size();

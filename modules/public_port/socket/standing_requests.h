@@ -12,6 +12,7 @@
 #include "troupe/http/feeds/topic_feeds.h"
 #include "troupe/presence/protocol/visitor.h"
 #include "troupe/public_port/socket/socket_self.h"
+#include "troupe/public_port/users/reader_start.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
@@ -32,6 +33,7 @@ class StandingRequests {
   struct Entry {
     uint64_t id;
     Wish wish;
+    std::optional<ReaderStart> start = std::nullopt;  // Of a subscription.
     kj::Promise<void> judged = nullptr;  // Waits for the actor that a rule asks.
     bool ended = false;
     int failed_checks = 0;  // In a row, for new tokens.
@@ -41,8 +43,8 @@ class StandingRequests {
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
-  void Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from);
-  void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
+  void Begin(Entry& entry, JsonCalls::SharedSchema schema);
+  void Subscribe(Entry& entry, JsonCalls::SharedSchema language);
   void Join(Entry& entry);
   void Guard(Entry& entry);
   Task<void> CheckOnce(uint64_t id);

@@ -1,6 +1,6 @@
 add_subdirectory(users)
 
-troupe_test_actors(public_test_actors SCHEMAS plaza.capnp DEPENDS troupe::public_port)
+troupe_test_actors(public_test_actors SCHEMAS plaza.capnp vault.capnp DEPENDS troupe::public_port)
 troupe_test_node(troupe-plaza SOURCES plaza_node.cc DEPENDS public_test_actors)
 
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)

@@ -116,7 +116,8 @@ std::vector<const Rule::Limit*> PublicUsers::LimitsOn(const KnownUser& user,
 
 // Finds the reason after a verdict was no, so that allowed requests pay for no texts.
 kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
-  constexpr const char* kDeeds[] = {"call", "read", "publish to", "join", "pass a ref to"};
+  constexpr const char* kDeeds[] = {"call", "read",          "publish to",
+                                    "join", "pass a ref to", "read the history of"};
   if (const char* why = WhyVoid(user)) return BadToken(absl::StrCat("it ", why));
   if (wish.verb != Verb::kPass && !Offers(wish))
     return Unimplemented("the public port offers no such method or topic");
