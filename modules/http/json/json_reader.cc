@@ -25,6 +25,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_document.h"
@@ -49,7 +50,7 @@ std::string NumberText(double value) {
 }
 
 // Returns a value as error messages show it.
-std::string Shown(const Value& value) {
+std::string Quoted(const Value& value) {
   if (value.is_null()) return "null";
   if (value.is_bool()) return value.is_true() ? "true" : "false";
   if (value.kind() == Value::Kind::kReal) return NumberText(value.real());
@@ -80,10 +81,10 @@ class JsonReader {
         const unsigned index = field->getIndex();
         const auto place =
             std::ranges::lower_bound(values, index, {}, [](auto& one) { return one.first; });
-        if (place != values.end() && place->first == index) Refuse("each field only once", value);
+        if (place != values.end() && place->first == index) Throw("expected each field only once");
         members_of_union +=
             field->getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
-        if (members_of_union > 1) Refuse("only one member of the union", value);
+        if (members_of_union > 1) Throw("expected only one member of the union");
         values.emplace(place, index, &value);
       } else {
         RefuseName(out.getSchema());
@@ -92,7 +93,10 @@ class JsonReader {
     for (const auto& [index, value] : values) {
       const auto field = out.getSchema().getFields()[index];
       const Within within(*this, field.getProto().getName().cStr());
+      const size_t outer_secret = secret_depth_;
+      if (outer_secret == 0 && IsSecret(field)) secret_depth_ = path_.size();
       ReadField(*value, field, out);
+      secret_depth_ = outer_secret;
     }
   }
 
@@ -129,10 +133,16 @@ class JsonReader {
     std::vector<std::string>& path_;
   };
 
+  // Within a secret, errors show no value. They also end the path there, because the keys of a map
+  // would be part of it.
+  std::string Shown(const Value& value) const {
+    return secret_depth_ > 0 ? kHiddenSecret : Quoted(value);
+  }
   [[noreturn]] void Throw(const std::string& why) const {
-    troupe::Throw(Failed(path_.empty()
-                             ? absl::StrCat("the message: ", why)
-                             : absl::StrCat("field ", absl::StrJoin(path_, "."), ": ", why)));
+    const auto end = secret_depth_ > 0 ? path_.begin() + secret_depth_ : path_.end();
+    troupe::Throw(Failed(
+        path_.empty() ? absl::StrCat("the message: ", why)
+                      : absl::StrCat("field ", absl::StrJoin(path_.begin(), end, "."), ": ", why)));
     KJ_UNREACHABLE;
   }
   [[noreturn]] void Refuse(std::string_view expected, const Value& got) const {
@@ -440,6 +450,7 @@ class JsonReader {
     // That error lists all types, which not every caller may know.
     if (hides_ ? !actor.ok() || hides_(actor->type) : absl::IsNotFound(actor.status()))
       Refuse("an actor of a type that a node hosts", in);
+    if (!actor.ok() && secret_depth_ > 0) Refuse("an actor as TYPE/KEY", in);
     if (!actor.ok()) Throw(std::string(actor.status().message()));
     if (actor->key.size() > kKeyBytesMax) {
       Throw(absl::StrCat("the key of an actor has at most ", kKeyBytesMax, " bytes"));
@@ -456,6 +467,7 @@ class JsonReader {
   const ClusterState& map_;
   const std::function<bool(uint64_t)>& hides_;
   std::vector<std::string> path_;  // See Within.
+  size_t secret_depth_ = 0;  // The size of `path_` at the secret field that is being read, or 0.
   size_t depth_ = 0;               // See Deeper.
   size_t struct_bytes_ = 0;        // See TakeRoom().
 };

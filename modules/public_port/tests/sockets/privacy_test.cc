@@ -2,6 +2,7 @@
 // erased actors, and the fields with $Troupe.secret.
 #include <sstream>
 
+#include "troupe/queries/queries.h"
 #include "vault_fixture.h"
 
 namespace troupe {
@@ -85,17 +86,24 @@ TEST_P(PrivacyTest, ErasingAnActorErasesTheMessagesOfItsOwnTopicsOnly) {
 }
 
 TEST_P(PrivacyTest, OnlyTheCallerSeesItsSecrets) {
+  registry_.With<Queries>();
   Start({"a"}, 1);
   const std::string ann = "'a':{'name':'ann','password':'hunter2'}";
   EXPECT_THAT(CallVault("ann", "v/open", "{'keys':{" + ann + "}}"), HasSubstr(" 200 "));
   EXPECT_THAT(
-      Connect("a", "phone", "7100").Ask("GET /actors/Vault/v HTTP/1.1\r\nHost: localhost\r\n\r\n"),
+      Connect("a", "phone", "7100").Ask("GET /actors/Vault?state=true HTTP/1.1\r\nHost: localhost\r\n\r\n"),
       AllOf(HasSubstr(R"("name":"ann","password":"<secret>")"), Not(HasSubstr("hunter"))));
 
   // The words of a declared error go into logs. Its value goes to the caller.
   EXPECT_THAT(CallVault("ann", "v/open", "{'keys':{" + ann + ",'b':{}}}"),
               AllOf(HasSubstr(R"(value = (name = \"ann\", password = <secret>)"),
                     HasSubstr(R"("password":"hunter2")")));
+
+  EXPECT_THAT(CallVault("ann", "v/open", "{'pin':471100}"),
+              HasSubstr("field pin: expected a whole number from 0 to 65535, got <secret>"));
+  EXPECT_THAT(CallVault("ann", "v/open", "{'keys':{'a':{'answers':{'pet':7}}}}"),
+              HasSubstr("field keys.a.answers: expected a string, got <secret>"));
+  EXPECT_THAT(CallVault("ann", "v/open", "{'pin':1,'keys':{'a':{'name':7}}}"), HasSubstr("got 7"));
 
   std::ostringstream printed;
   printed << Keyholder::Value{"ann", "hunter2", {{"pet", "rex"}}};

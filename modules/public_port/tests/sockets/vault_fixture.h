@@ -1,7 +1,6 @@
 // VaultFixture: a SocketFixture whose users may call the actors of vault.capnp.
 #pragma once
 
-#include <map>
 #include <string>
 
 #include "socket_fixture.h"
@@ -37,7 +36,7 @@ class VaultActor final : public Vault::Actor {
     GetTopic<Crier>(context(), topic).Tell([&](auto& all) { all.Said(text); });
     co_return;
   }
-  Task<void> Open(uint16_t, std::map<std::string, Keyholder::Value> keys) override {
+  Task<void> Open(uint16_t, Map<std::string, Keyholder::Value> keys) override {
     if (keys.size() > 1) throw Locked::Error({keys});
     state_.owner = keys.at("a");
     co_return;
