@@ -39,6 +39,9 @@ class Authorizer {
   // otherwise the error that the caller gets.
   virtual std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
                                               const Right& right) const = 0;
+  // Returns the name that the caller's credentials prove, or "" if they prove none. Callers with
+  // the same name share their idempotency keys, so that a retry may carry a renewed token.
+  virtual std::string NameOf(const CallMetadata& /*caller*/) const { return ""; }
   // Returns the name under which the caller's storage quota is counted, or "" if the caller has no
   // quota.
   virtual std::string StorageQuotaOf(const CallMetadata& /*caller*/) const { return ""; }

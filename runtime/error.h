@@ -53,6 +53,7 @@ enum class ErrorCode : uint16_t {
   kCallCycle = 12,  // The call would have waited for a method that waits for it.
   kCongested = 13,  // A method was undone, because too many calls wait for an actor that it tells.
   kEnded = 14,      // An operator or an erasure has ended the call. Its effects so far stay.
+  kOverStorageQuota = 15,  // The caller has stored more than its share. The call had no effect.
 };
 
 // The base class kj::Exception lets an Error pass through Cap'n Proto's promises unchanged. Its

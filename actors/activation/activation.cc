@@ -202,10 +202,8 @@ inline std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall
   if (!self_.IsRead(call)) {
     if (const std::string full = WhyNoRoomForCall(self_, kept_); !full.empty())
       return Overloaded(absl::StrCat(self_.Describe(call), ": ", full));
-    // The quota does not refuse calls of actors. Otherwise a client that exceeds it could leave a
-    // method waiting halfway, with its actor blocked.
     if (!from_actor && !call.header().metadata.empty()) {
-      if (auto why = WhyOverStorageQuota(self_, call.header().metadata)) return why;
+      if (auto why = WhyFeedsOverdraft(self_, call.header())) return why;
     }
   }
   const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
@@ -717,9 +715,7 @@ void Activation::AnswerFailure(Turn& turn, TurnEnd end, const kj::Exception& cau
           ErrorCode::kFailedAfterEffect));
       break;
   }
-  // A one-way call that has failed for good may be kept as a dead letter, which takes memory.
-  if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer)
-    ChargeStorageQuota(self_, header.metadata, kNewActorBytes + std::ssize(call->params().bytes()));
+  if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer) ChargeForDeadLetter(self_, *call);
   Answer(kj::mv(call), kj::cp(*failure), retry);
   if (end != TurnEnd::kRefused) React(failures_.OnFailedCall(*failure), *failure);
 }

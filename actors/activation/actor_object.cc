@@ -8,6 +8,7 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/activation/too_new.h"
+#include "troupe/actors/activation/turn_memory.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"
@@ -158,6 +159,9 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
   const int64_t growth =
       std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
+  const bool has_caller = kept_.open() && !kept_.turn->metadata.empty();
+  if (has_caller)
+    CheckStorageQuota(self_, kept_, growth + static_cast<int64_t>(GrowthByLetters(*kept_.turn)));
   if (memory.MayRefuse(MemoryLevel::kFull)) admit(growth);
   // The other replicas report their memory only when they have the change. Until then, further
   // turns must not grow without a limit, so count this growth toward the pace of copies. It takes
@@ -171,7 +175,7 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   kept_.SaveRows();
   // A tentative turn gets no credit for the bytes that it frees, because it may be undone.
   const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
-  if (counts && kept_.open() && !kept_.turn->metadata.empty())
+  if (counts && has_caller)
     ChargeStorageQuota(self_, kept_.turn->metadata, growth + (old.empty() ? kNewActorBytes : 0));
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
@@ -138,7 +139,10 @@ void KeptState::GoBack(Turn& failed) {
 
 void KeptState::Erase() {
   if (self_.parts != nullptr) self_.parts->OnErase();
+  const int64_t growth = (has_unsaved_rows() ? rows->UnsavedGrowth() : 0) - std::ssize(*state) -
+                         (state->empty() ? 0 : kNewActorBytes);
   SaveRows();
+  ChargeStorageQuota(self_, turn->metadata, growth);
   state = std::make_shared<const std::string>();
   state_changed = true;
 }

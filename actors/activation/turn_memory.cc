@@ -11,14 +11,6 @@
 namespace troupe {
 namespace {
 
-// A few one-way calls do not count as growth, so that an actor can still tell another one to erase
-// itself. But they all count if the turn would multiply letters that already pile up.
-size_t GrowthByLetters(const Turn& turn) {
-  constexpr size_t kUncountedBytes = 2 << 10;
-  if (turn.met_congestion && turn.letters.size() > 1) return turn.letter_bytes;
-  return std::max(turn.letter_bytes, kUncountedBytes) - kUncountedBytes;
-}
-
 // Returns true if letters pile up for the actor. It may then grow by as much as each letter frees.
 // Otherwise the letters could never run, and would keep the memory full.
 bool IsCongested(const ActorSelf& self) {
@@ -52,6 +44,14 @@ kj::Exception NoMemoryForTurn(const ActorSelf& self, const std::string& what,
 }
 
 }  // namespace
+
+// A few one-way calls do not count as growth, so that an actor can still tell another one to erase
+// itself. But they all count if the turn would multiply letters that already pile up.
+size_t GrowthByLetters(const Turn& turn) {
+  constexpr size_t kUncountedBytes = 2 << 10;
+  if (turn.met_congestion && turn.letters.size() > 1) return turn.letter_bytes;
+  return std::max(turn.letter_bytes, kUncountedBytes) - kUncountedBytes;
+}
 
 std::string WhyNoRoomForCall(const ActorSelf& self, const KeptState& kept) {
   std::string why = self.shard.WhyNoRoom();

@@ -21,6 +21,9 @@
 
 namespace troupe {
 
+// Returns how many bytes of a turn's one-way calls count as growth.
+size_t GrowthByLetters(const Turn& turn);
+
 // Returns why a call that may change the actor must not even begin, or an empty string. That is the
 // case if the disk is full, or if the memory is full and the call would create the actor.
 std::string WhyNoRoomForCall(const ActorSelf& self, const KeptState& kept);

@@ -22,17 +22,22 @@ class AnswerQuotas {
   enum class Use : uint8_t { kKeys, kAnswers };
   // Each principal has one account for its keys, and one for its other stored answers.
   using Account = std::pair<Use, uint64_t>;
+  // Is set in the accounts of the addresses of anonymous users, and in no others.
+  static constexpr uint64_t kAnonymousBit = uint64_t{1} << 63;
 
   explicit AnswerQuotas(const MemoryBudget& budget) : budget_(budget) {}
 
-  // Returns the present quota of each principal. One principal alone gets AnswerQuotaBytes(), and
-  // all together get half as much again. The last sixth of that total goes out in small shares, so
-  // it takes a thousand principals to use it up.
-  size_t BytesMax(Use use) const {
-    const size_t one = budget_.AnswerQuotaBytes(), total = totals_[static_cast<size_t>(use)];
+  // Returns the present quota of an account. One principal alone gets AnswerQuotaBytes(), and all
+  // together get half as much again. The last sixth of that total goes out in small shares, so it
+  // takes a thousand principals to use it up. Addresses are cheaper than names, so half of that
+  // sixth is not for anonymous users.
+  size_t BytesMax(Account account) const {
+    const size_t one = budget_.AnswerQuotaBytes();
+    const size_t total = totals_[static_cast<size_t>(account.first)];
     if (total <= one) return one;
     const auto free_of = [total](size_t room) { return room - std::min(room, total); };
-    return std::max(4 * free_of(one + one / 4), free_of(one + one / 2) / 256);
+    const size_t all = one + one / 8 * ((account.second & kAnonymousBit) != 0 ? 3 : 4);
+    return std::max(4 * free_of(one + one / 4), free_of(all) / 256);
   }
   bool IsUsedUp(Account account) const { return Has(account, 1); }
   // Returns true if the account has reached twice its quota. Until then, the clients that a shard
@@ -61,7 +66,7 @@ class AnswerQuotas {
   bool Has(Account account, size_t quotas) const {
     if (totals_[static_cast<size_t>(account.first)] < budget_.AnswerQuotaBytes()) return false;
     const auto found = taken_.find(account);
-    return (found == taken_.end() ? 0 : found->second.bytes) >= quotas * BytesMax(account.first);
+    return (found == taken_.end() ? 0 : found->second.bytes) >= quotas * BytesMax(account);
   }
 
   const MemoryBudget& budget_;

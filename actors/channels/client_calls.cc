@@ -292,7 +292,8 @@ kj::Exception ClientCalls::OverQuota(const InboundCall& call, AnswerQuotas::Use 
       absl::StrCat(owner_.Describe(call), " did not run: the ",
                    use == AnswerQuotas::Use::kKeys ? "idempotency keys" : "stored answers",
                    " of callers with these credentials have used up their answer quota of ",
-                   quotas_.BytesMax(use), " bytes; call again when some have expired"));
+                   quotas_.BytesMax({use, AccountOf(call.header())}),
+                   " bytes; call again when some have expired"));
 }
 
 // Gives `retry` the stored answer. Returns false if there is none.

@@ -1,9 +1,8 @@
 #include "troupe/actors/channels/principal.h"
 
-#include <charconv>
-
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/channels/anonymous_group.h"
+#include "troupe/actors/calls/caller_address.h"
+#include "troupe/actors/channels/answer_quotas.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/runtime/hashed_id.h"
 
@@ -12,19 +11,22 @@ namespace troupe {
 Id128 PrincipalOf(const CallHeader& call) {
   if (call.metadata.empty()) return {};
   std::string text;
-  const CallMetadata credentials = Credentials(call.metadata);
-  for (const auto& [name, value] : credentials.entries()) {
-    if (name != kPublishedByClient) absl::StrAppend(&text, name, "=", value.size(), ":", value);
+  const std::string_view name = call.metadata.Find(kPrincipalName);
+  const CallMetadata credentials =
+      name.empty() ? Credentials(call.metadata).With(kUserIssuer, call.metadata.Find(kUserIssuer))
+                   : CallMetadata{{kPrincipalName, name}};
+  for (const auto& [key, value] : credentials.entries()) {
+    if (key != kPublishedByClient) absl::StrAppend(&text, key, "=", value.size(), ":", value);
   }
   if (text.empty()) return {};
   return HashedId(text);
 }
 
 uint64_t AccountOf(const CallHeader& call) {
-  uint64_t group = 0;
-  const std::string_view text = call.metadata.Find(kAnonymousGroup);
-  if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), group);
-  return PrincipalOf(call).lo + group;
+  const std::string_view address = call.metadata.Find(kCallerAddress);
+  const bool is_anonymous = !address.empty() && PublicOwnerOf(call.metadata) == address;
+  return is_anonymous ? HashedId(address).lo | AnswerQuotas::kAnonymousBit
+                      : PrincipalOf(call).lo & ~AnswerQuotas::kAnonymousBit;
 }
 
 Id128 NameOfKey(const Id128& key, const CallHeader& call) {

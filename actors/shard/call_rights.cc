@@ -29,6 +29,7 @@ std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
   if (auto why = WhyNot(caller, call, map)) return why;
   if (const auto name = authorizer_->StorageQuotaOf(caller); !name.empty())
     caller = caller.With(kStorageQuota, name);
+  if (HasKey(call.id)) caller = caller.With(kPrincipalName, authorizer_->NameOf(caller));
   if (authorizer_->Relays(call.actor.type)) caller = caller.With(kPublishedByClient, "true");
   return std::nullopt;
 }

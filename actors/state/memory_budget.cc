@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "troupe/actors/state/storage_quotas.h"
+
 namespace troupe {
 namespace {
 
@@ -16,9 +18,11 @@ constexpr uint64_t kLevelEndPercent = 1;
 constexpr uint64_t kResidentPercent = 88;
 constexpr uint64_t kReusablePercent = 5;
 
-// The counts of StorageQuotas halve this often, which is as long as a topic keeps its messages.
-// They do not halve while memory is low, or a patient payer could fill it.
-constexpr absl::Duration kHalveStorageUseEvery = absl::Hours(24);
+// While any place is congested, all workers take slower paths. So an owner that has gone away is
+// not announced for ever. One that goes on gets a few calls through, and is noted again.
+constexpr absl::Duration kOverdrawnLasts = absl::Minutes(10);
+constexpr size_t kOverdrawnOwnersMax = 1024;
+
 constexpr absl::Duration kReadLimitEvery = absl::Seconds(1);
 // The pause after tidying the heap, as a multiple of the time that it took. Workers may have to
 // wait during that time.
@@ -38,9 +42,20 @@ constexpr uint64_t kConnectionsMin = 64;
 
 }  // namespace
 
+MemoryBudget::MemoryBudget() : storage_quotas_(std::make_unique<StorageQuotas>(*this, nullptr)) {}
+
 MemoryBudget::MemoryBudget(Machine& machine, uint64_t setting_bytes, size_t workers)
-    : machine_(&machine), setting_(setting_bytes), workers_(std::max<size_t>(workers, 1)) {
+    : machine_(&machine),
+      setting_(setting_bytes),
+      workers_(std::max<size_t>(workers, 1)),
+      storage_quotas_(std::make_unique<StorageQuotas>(*this, &machine)) {
   SetLimit(machine.figures().memory_max);
+}
+
+MemoryBudget::~MemoryBudget() = default;
+
+uint64_t MemoryBudget::BytesAt(MemoryLevel level) const {
+  return limit_ * kLevelPercent[static_cast<size_t>(level) - 1] / 100;
 }
 
 void MemoryBudget::SetLimit(uint64_t of_machine) {
@@ -77,10 +92,7 @@ void MemoryBudget::Measure() {
 
 kj::Promise<void> MemoryBudget::Look() {
   Clock& clock = machine_->control().clock();
-  if (clock.Now() >= next_halving_ && level() == MemoryLevel::kEnough) {
-    next_halving_ = clock.Now() + kHalveStorageUseEvery;
-    storage_quotas_.Halve();
-  }
+  storage_quotas_->Look();
   if (clock.Now() >= next_limit_) {
     next_limit_ = clock.Now() + kReadLimitEvery;
     return machine_->ReadMemoryLimit().then([this](std::optional<uint64_t> limit) {
@@ -139,6 +151,20 @@ std::optional<absl::Time> WorkerMemory::WaitToCopy(absl::Time now, size_t bytes)
   if (copied_bytes_ > budget_.CopiedBytesMax()) return pace_ends_;
   copied_bytes_ += bytes;
   return std::nullopt;
+}
+
+void WorkerMemory::NoteOverdrawn(absl::Time now, StorageMedium medium, uint64_t owner) {
+  if (overdrawn_.size() < kOverdrawnOwnersMax) overdrawn_[{medium, owner}] = now + kOverdrawnLasts;
+}
+
+std::vector<uint64_t> WorkerMemory::OverdrawnOwners(absl::Time now) {
+  std::erase_if(overdrawn_, [&](const auto& entry) {
+    const auto [medium, owner] = entry.first;
+    return entry.second <= now || !budget_.storage_quotas().IsOver(medium, owner);
+  });
+  std::vector<uint64_t> owners;
+  for (const auto& [who, until] : overdrawn_) owners.push_back(who.second);
+  return owners;
 }
 
 void WorkerMemory::SetLevelOf(Boot node, MemoryLevel level) {

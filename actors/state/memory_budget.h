@@ -6,14 +6,15 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -32,46 +33,17 @@ enum class MemoryLevel : uint8_t {
   kExhausted,  // Every call that does not shrink is refused, because its answer needs memory.
 };
 
-// Counts by how many bytes the calls of each payer have grown the actors of one node. A *payer* is
-// a public user, a group of anonymous users, or a client with a storage quota.
-//
-// Thread-safe. Its size is fixed, so payers share counters. Each payer has two, and the lower one
-// is the better estimate. Source: Cormode & Muthukrishnan, "The Count-Min Sketch and its
-// Applications", 2005.
-class StorageQuotas {
- public:
-  // `payer` is a hash, and `bytes` may be negative. A count stops at zero, so that nobody gains
-  // credit by shrinking actors.
-  void Charge(uint64_t payer, int64_t bytes) {
-    for (const size_t index : IndexesOf(payer)) {
-      if ((counts_[index] += bytes) < 0) counts_[index] = 0;
-    }
-  }
-  int64_t BytesOf(uint64_t payer) const {
-    const auto [first, second] = IndexesOf(payer);
-    return std::min<int64_t>(counts_[first], counts_[second]);
-  }
-  void Halve() {
-    for (auto& count : counts_) count -= count / 2;
-  }
-
- private:
-  // The table is so wide that the modest payers who share a counter fill only about 1/32 of a
-  // quota.
-  static constexpr size_t kWidth = 2048;
-  static std::array<size_t, 2> IndexesOf(uint64_t payer) {
-    return {payer % kWidth, kWidth + (payer >> 32) % kWidth};
-  }
-
-  std::array<std::atomic<int64_t>, 2 * kWidth> counts_ = {};
-};
+// Where the state of an actor stays: that of a durable type leaves the memory.
+enum class StorageMedium : uint8_t { kMemory, kDisk };
+class StorageQuotas;
 
 // Thread-safe, except for Look().
 class MemoryBudget {
  public:
-  MemoryBudget() = default;  // Has no limit.
+  MemoryBudget();  // Has no limit.
   // `setting_bytes` lowers the limit of the machine, unless it is 0. `machine` outlives the budget.
   MemoryBudget(Machine& machine, uint64_t setting_bytes, size_t workers);
+  ~MemoryBudget();
 
   // Reads how much memory is in use, and sets the level. Takes a few microseconds.
   void Measure();
@@ -84,6 +56,7 @@ class MemoryBudget {
   MemoryLevel TakePeak() { return peak_.exchange(level()); }
   uint64_t limit_bytes() const { return limit_; }  // 0 if there is no limit.
   uint64_t used_bytes() const { return used_; }
+  uint64_t BytesAt(MemoryLevel level) const;  // The use at which a level from kLow on begins.
 
   // Returns how long an actor's object may be idle at the present level.
   absl::Duration IdleTimeMax() const;
@@ -99,7 +72,7 @@ class MemoryBudget {
   // limit, divided among the workers.
   size_t AnswerQuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
   PeerBuffers::Room& buffers() { return buffers_; }
-  StorageQuotas& storage_quotas() { return storage_quotas_; }
+  StorageQuotas& storage_quotas() { return *storage_quotas_; }
 
  private:
   void SetLimit(uint64_t of_machine);
@@ -114,9 +87,8 @@ class MemoryBudget {
   std::atomic<MemoryLevel> peak_ = MemoryLevel::kEnough;
   absl::Time next_limit_ = absl::InfinitePast();
   absl::Time next_tidying_ = absl::InfinitePast();
-  absl::Time next_halving_ = absl::InfinitePast();
   PeerBuffers::Room buffers_;
-  StorageQuotas storage_quotas_;
+  const std::unique_ptr<StorageQuotas> storage_quotas_;
 };
 
 // Used on one event loop only.
@@ -168,6 +140,12 @@ class WorkerMemory {
     return overgrown_.contains(code);
   }
 
+  // Remembers an owner that is over its storage quota, and has grown an actor in a turn that could
+  // not be refused. OverdrawnOwners() returns those that are still over it, for ten minutes. The
+  // worker announces them as congested, so that other nodes refuse them, too (storage_quota.h).
+  void NoteOverdrawn(absl::Time now, StorageMedium medium, uint64_t owner);
+  std::vector<uint64_t> OverdrawnOwners(absl::Time now);
+
  private:
   static constexpr size_t kMeasureEveryBytes = 512 << 10;
 
@@ -176,6 +154,7 @@ class WorkerMemory {
   size_t copied_bytes_ = 0;
   absl::Time pace_ends_ = absl::InfinitePast();
   std::set<Code> overgrown_;
+  std::map<std::pair<StorageMedium, uint64_t>, absl::Time> overdrawn_;  // Until when.
   std::map<Boot, MemoryLevel> others_;  // Only nodes whose memory is at least full.
   MemoryLevel highest_other_ = MemoryLevel::kEnough;
   bool low_disks_ = false;

@@ -120,6 +120,8 @@ bool ChannelTraffic::Take(From from, std::string_view parcels) {
 void ChannelTraffic::Tick(absl::Time now) {
   if (!self_.congestion.empty() && now >= next_congestion_) {
     next_congestion_ = now + kCongestionEvery / 2;
+    for (const uint64_t owner : self_.memory.OverdrawnOwners(now))
+      self_.congestion.Note(now, owner);
     Announce(Parcel::Kind::kCongestion, self_.congestion.Announce(now));
   }
   if (self_.map && now >= next_floors_) {

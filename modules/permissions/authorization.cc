@@ -249,6 +249,11 @@ std::string Permissions::WhyNot(const Proof& proof, const Right& right) const {
                       kAuthorization, "\"");
 }
 
+std::string Permissions::NameOf(const Proof& proof) const {
+  const Principal* principal = Find(proof);
+  return principal == nullptr ? "" : principal->name;
+}
+
 std::string Permissions::StorageQuotaOf(const Proof& proof) const {
   const Principal* principal = Find(proof);
   return principal != nullptr && principal->storage_quota ? "principal " + principal->name : "";
@@ -265,6 +270,10 @@ void Authorization::Replace(Permissions permissions) const {
   has_storage_quotas_ = permissions.any_storage_quota();
   permissions_.Set(std::move(permissions));
   ++version_;
+}
+
+std::string Authorization::NameOf(const CallMetadata& caller) const {
+  return permissions_.Get()->NameOf(ProofIn(caller));
 }
 
 std::string Authorization::StorageQuotaOf(const CallMetadata& caller) const {

@@ -74,7 +74,9 @@ class Permissions {
     return WhyNot(proof, {Right::Kind::kMethod, type_id, type, {}, method});
   }
 
-  std::string StorageQuotaOf(const Proof& proof) const;  // See Authorizer.
+  // See Authorizer for these two.
+  std::string NameOf(const Proof& proof) const;
+  std::string StorageQuotaOf(const Proof& proof) const;
   bool any_storage_quota() const { return any_storage_quota_; }
 
   const std::vector<std::string>& unknown() const { return unknown_; }  // See Rules::unknown().
@@ -123,6 +125,7 @@ class Authorization : public Module, public Authorizer {
 
   std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
                                       const Right& right) const override;
+  std::string NameOf(const CallMetadata& caller) const override;
   std::string StorageQuotaOf(const CallMetadata& caller) const override;
   bool Relays(uint64_t type) const override;
   uint64_t version() const override { return version_; }

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
+#include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/proxied_call.h"
-#include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -238,18 +238,17 @@ TEST_F(ClientCallsTest, AHundredGreedyPrincipalsLeaveRoomAndAllTogetherAreBounde
 
 TEST_F(ClientCallsTest, AnonymousUsersPayByAddressAndLeaveRoomForUsers) {
   uint64_t keys = 0, sequence = 0;
-  const auto send = [&](uint64_t key, size_t group) {
+  const auto send = [&](uint64_t key, int address) {
     ++sequence;
-    return Send(
-        {.sender = {kWorkerSender, 7}, .sequence = sequence, .first_open = sequence},
-        {.actor = {},
-         .id = ClientCall{{key, key}, kChosenId},
-         .metadata =
-             CallMetadata().With(kUser, "anonymous").With(kAnonymousGroup, std::to_string(group))});
+    return Send({.sender = {kWorkerSender, 7}, .sequence = sequence, .first_open = sequence},
+                {.actor = {},
+                 .id = ClientCall{{key, key}, kChosenId},
+                 .metadata = {{kUser, "anonymous"}, {kCallerAddress, std::to_string(address)}}});
   };
-  for (size_t group = 0; group < kAnonymousGroups; ++group) {
-    ASSERT_EQ(send(keys++, group), "ran");
-    while (send(keys, group) == "ran") ASSERT_LT(++keys, 100'000u);
+  for (int address = 0; address < 5000; ++address) {
+    const uint64_t before = keys;
+    while (send(keys, address) == "ran") ASSERT_LT(++keys, 100'000u);
+    ASSERT_TRUE(address > 500 || keys > before) << address;
   }
   EXPECT_EQ(send(0, 1), "stored") << "a retry from another address";
   for (int user = 0; user < 5000; ++user)

@@ -22,18 +22,6 @@ namespace {
 // apart.
 constexpr size_t kAnonymousKeyBytesMin = 20;
 
-// Returns the call id for a request with this idempotency key. The id also depends on the caller's
-// credentials. Otherwise, a caller could send the key of another caller, and get that caller's
-// answer.
-Id128 IdOf(const std::string& key, const CallMetadata& metadata) {
-  std::string text = key;
-  const CallMetadata credentials = Credentials(metadata);
-  for (const auto& [name, value] : credentials.entries()) {
-    text.append(1, '\0').append(name).append(1, '\0').append(value);
-  }
-  return HashedId(text);
-}
-
 // A node that was marked down only because it was paused is back within this time.
 constexpr kj::Duration kDownWaits = 2 * kj::SECONDS;
 
@@ -123,7 +111,8 @@ SendOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
           absl::StrCat("an idempotency key without a token must be secret: expected at least ",
                        kAnonymousKeyBytesMin, " random characters")));
     }
-    options.id = IdOf(request.idempotency_key, options.metadata);
+    // The actor's shard binds this id to the caller, so that nobody gets the answer of another.
+    options.id = HashedId(request.idempotency_key);
   }
   return options;
 }

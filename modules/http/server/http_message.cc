@@ -50,7 +50,8 @@ kj::StringPtr StatusText(unsigned status) {
       {501, "Not Implemented"},
       {503, "Service Unavailable"},
       {504, "Gateway Timeout"},
-      {505, "HTTP Version Not Supported"}};
+      {505, "HTTP Version Not Supported"},
+      {507, "Insufficient Storage"}};
   for (const auto& [known, text] : kTexts) {
     if (known == status) return text;
   }

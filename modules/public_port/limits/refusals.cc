@@ -59,6 +59,7 @@ constexpr RefusalRow kRefusalRows[] = {
     {PublicReason::kSubscriptionsFull, "subscriptions-full", 429, "memory", LogLevel::kWarning},
     {PublicReason::kRuleLimit, "rule-limit", 429, "public-rules", LogLevel::kInfo},
     {PublicReason::kFanOut, "fan-out", 429, "public-fan-out-rate", LogLevel::kWarning},
+    {PublicReason::kStorageQuota, "storage-quota", 507, "", LogLevel::kWarning},
 
     {PublicReason::kUnchecked, "unchecked", 503, "", LogLevel::kWarning},
     {PublicReason::kOverloaded, "overloaded", 503, "", LogLevel::kWarning},
@@ -170,6 +171,12 @@ HttpReply Refusals::ForPublic(HttpReply reply, std::string_view what, RefusedCli
   }
   if (reply.cause == nullptr) return reply;
   const kj::Exception& cause = *reply.cause;
+  if (ErrorCodeOf(cause) == ErrorCode::kOverStorageQuota) {
+    // Not 503, because clients retry that, and a retry does not help.
+    return Refuse({PublicReason::kStorageQuota,
+                   "you have stored more than your share: delete something first", Words(cause)},
+                  client);
+  }
   if (reply.status == 503 && !IsFromCallee(cause)) {
     Note({PublicReason::kOverloaded, Words(cause)}, client);
   } else {

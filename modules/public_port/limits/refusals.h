@@ -55,6 +55,7 @@ enum class PublicReason : uint8_t {
   kSubscriptionsFull,
   kRuleLimit,
   kFanOut,
+  kStorageQuota,
   // Trouble of the node.
   kUnchecked,
   kOverloaded,

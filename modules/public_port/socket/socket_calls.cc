@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/calls/proxied_call.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
@@ -21,8 +22,9 @@ constexpr absl::Duration kRetryWaitsForRule = absl::Seconds(12);
 // Nobody can choose a session that gives the sender of another user or actor.
 Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
   const std::string& user = self.user->name;
-  const std::string text = absl::StrCat("socket ", user.size(), ":", user, self.session.size(), ":",
-                                        self.session, actor.type, ":", actor.key);
+  const std::string text =
+      absl::StrCat("socket ", std::string(self.user->metadata.Find(kUserIssuer)), " ", user.size(),
+                   ":", user, self.session.size(), ":", self.session, actor.type, ":", actor.key);
   return HashedId(text);
 }
 

@@ -191,6 +191,7 @@ absl::StatusOr<KnownUser> VerifyJwt(const std::string& token, const JwtKeys& key
   if (!IsPlainObject(claims.root())) return absl::UnauthenticatedError("its claims are malformed");
   KnownUser user;
   user.signer = *signer;
+  user.issuer = claims.root()["iss"].text();
   const std::string wrong = ReadClaims(claims.root(), options, now, user);
   if (!wrong.empty()) return absl::UnauthenticatedError(wrong);
   return user;

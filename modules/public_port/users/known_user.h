@@ -13,6 +13,7 @@ struct KnownUser : User {
   CallMetadata metadata = {};                   // For each call of this user. Never empty.
   std::optional<size_t> signer = std::nullopt;  // The JwtKey::hash for a JWT.
   std::string address = {};                     // From which the user has shown the token.
+  std::string issuer = {};                      // The claim `iss` of a JWT.
 
   bool is_anonymous() const { return name.empty(); }
 };

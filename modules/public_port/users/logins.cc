@@ -6,11 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/caller_address.h"
-#include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users/jwt.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/tls/strangers.h"
 
@@ -47,6 +47,8 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
     }
   }
   user.metadata = MetadataOfUser(user.name, passed);
+  if (!user.issuer.empty())
+    user.metadata = user.metadata.With(kUserIssuer, HashedId(user.issuer).ToString());
   return std::make_shared<KnownUser>(std::move(user));
 }
 
@@ -57,8 +59,7 @@ SharedUser UserAt(KnownUser user, const std::string& address) {
 }
 
 SharedUser AnonymousUserAt(const std::string& address) {
-  const std::string group = std::to_string(std::hash<std::string>()(address) % kAnonymousGroups);
-  return UserAt({User(), MetadataOfUser("").With(kAnonymousGroup, group)}, address);
+  return UserAt({User(), MetadataOfUser("")}, address);
 }
 
 }  // namespace

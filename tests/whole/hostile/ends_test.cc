@@ -203,8 +203,7 @@ TEST_P(EndsTest, OnlyAClientWithAStorageQuotaRunsOutOfNewActors) {
                           .AsPromise());
     return error;
   };
-  EXPECT_THAT(create(kFewRights),
-              HasSubstr("principal few has stored more than its storage quota of "));
+  EXPECT_THAT(create(kFewRights), HasSubstr("principal few has used up its storage quota of "));
   EXPECT_EQ(create(""), "no error");
 }
 
