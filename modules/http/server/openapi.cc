@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "capnp/schema.h"
 #include "troupe/actors/call_origin.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_message.h"
@@ -147,6 +148,7 @@ class OpenApiTypes {
       type = AnyOf({type, OfType("null")});  // In parameters, null stands for the default value.
     }
     if (const auto value = DefaultOf(field); value && !is_result) type.Add({{"default", *value}});
+    if (IsSecret(field)) type.Add({{"x-troupe-secret", true}});
     return type;
   }
 

@@ -133,8 +133,9 @@ TEST_F(CertificateLife, ARestartDoesNotUndoARevocation) {
   nodes.Kill(0, SIGKILL);
 
   const auto start = [this] {
-    return Shell(absl::StrCat("timeout 60 ", TROUPE_HELLO,
-                              " --name n1 --listen 127.0.0.1:0 --certs certs/node --data-dir data"));
+    return Shell(
+        absl::StrCat("timeout 60 ", TROUPE_HELLO,
+                     " --name hello1 --listen 127.0.0.1:0 --certs certs/node --data-dir data"));
   };
   Shell("cp older certs/node/ca.crl");
   EXPECT_THAT(start(),

@@ -92,6 +92,7 @@ class Type:
     key: Optional[Type] = None  # Of a map.
     item: Optional[Type] = None  # Of a list, set, map or optional.
     fields: Dict[str, Type] = field(default_factory=dict)  # Of a struct.
+    secrets: List[str] = field(default_factory=list)  # Its fields with $Troupe.secret.
 
 
 @dataclass
@@ -164,7 +165,8 @@ class Schema:
             out = {}
             for name, one in _items(value):
                 known = schema_name(name, kind.fields, f"{where} has no field")
-                out[known] = self.to_json(kind.fields[known], one, f"{where}.{known}")
+                convert = self._secret_to_json if known in kind.secrets else self.to_json
+                out[known] = convert(kind.fields[known], one, f"{where}.{known}")
             return out
         if kind.kind == "map" and isinstance(value, Mapping):
             return self._map_to_json(kind, value, where)
@@ -199,6 +201,14 @@ class Schema:
             else:
                 return real if math.isfinite(real) else _json_infinity(real)
         raise BadRequest(f"{where}: expected {_description(kind)}, got {reprlib.repr(value)}")
+
+    def _secret_to_json(self, kind: Type, value: Any, where: str) -> Any:
+        """Raises its error outside of `except`, or the error with the value would be its context."""
+        try:
+            return self.to_json(kind, value, where)
+        except BadRequest:
+            pass
+        raise BadRequest(f"{where}: expected {_description(kind)}, got <secret>")
 
     def _map_to_json(self, kind: Type, value: Any, where: str) -> Dict[Any, Any]:
         """json.dumps() writes the keys that are numbers or bools as strings."""
@@ -278,7 +288,11 @@ class Schema:
             return Type("set" if is_set else "list", item=self._type(schema["items"]))
         if kind == "object":
             fields = schema.get("properties", {}).items()
-            return Type("struct", fields={name: self._type(one) for name, one in fields})
+            return Type(
+                "struct",
+                fields={name: self._type(one) for name, one in fields},
+                secrets=[name for name, one in fields if "x-troupe-secret" in one],
+            )
         if kind == "string":
             plain = "data" if "contentEncoding" in schema else "text"
             return Type(_KINDS_BY_FORMAT.get(schema.get("format", ""), plain))
