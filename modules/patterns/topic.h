@@ -68,6 +68,7 @@ class AnyTopic {
   Task<bool> Unsubscribe(const ActorId& subscriber) const;
   void TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const;
   void TellUnsubscribe(const ActorId& subscriber) const;
+  void EraseWithActor() const;  // Lets the erasure of the actor erase the messages.
 
  private:
   kj::Own<CallOrigin> origin_;
@@ -153,6 +154,23 @@ class ActorTopic : public TopicOf<Language> {
   }
 };
 
+// The topic object that GetOwnTopic() returns. It has no Publish(), because only one-way calls keep
+// their order with the erasure of the actor.
+template <typename Language>
+class OwnTopic : private ActorTopic<Language> {
+ public:
+  explicit OwnTopic(ActorContext& context) : ActorTopic<Language>(context, context.key()) {}
+
+  using AnyTopic::id;
+  using AnyTopic::name;
+  // Like ActorTopic::Tell().
+  template <typename Say>
+  void Tell(Say&& say) const {
+    ActorTopic<Language>::Tell(say);
+    this->EraseWithActor();
+  }
+};
+
 // The topic object that GetTopic() returns to a client. The client must outlive it.
 template <typename Language>
 class ClientTopic : public TopicOf<Language> {
@@ -186,6 +204,13 @@ ActorTopic<Language> GetTopic(ActorContext& context, std::string_view name) {
 template <HasRef Language>
 ClientTopic<Language> GetTopic(Client& client, std::string_view name) {
   return ClientTopic<Language>(client, name);
+}
+// Returns the topic whose name is the actor's key, such as the events of one room. Once the actor
+// has published by it, erasing the actor erases all messages of that topic. Users may choose keys,
+// so give such topics a language that no shared topic has.
+template <HasRef Language>
+OwnTopic<Language> GetOwnTopic(ActorContext& context) {
+  return OwnTopic<Language>(context);
 }
 
 }  // namespace troupe

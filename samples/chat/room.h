@@ -34,7 +34,5 @@ class RoomActor final : public Room::Actor, public troupe::WithPresence {
     co_return;
   }
 
-  troupe::ActorTopic<RoomEvents> Events() {
-    return GetTopic<RoomEvents>(context(), context().key());
-  }
+  troupe::OwnTopic<RoomEvents> Events() { return troupe::GetOwnTopic<RoomEvents>(context()); }
 };

@@ -70,9 +70,8 @@ auto UnsubscribeRequest(schema::Topic::Client topic, const ActorId& subscriber) 
 // actor. So the topic takes its call, and the backpressure acts before the call leaves.
 Task<uint64_t> AnyTopic::Publish(Recorder& recorder) const {
   if (actor_ != nullptr) {
-    ActorParts& actor = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()"));
-    if (actor.kept.open()) actor.kept.CheckCongestion(id_, kTopicPublish);
-    OwnTopics::NotePublishing(actor, id_);
+    KeptState& kept = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()")).kept;
+    if (kept.open()) kept.CheckCongestion(id_, kTopicPublish);
   }
   auto sent = PublishRequest(TopicAt(Share(origin_), id_), recorder.messages).send();
   return sent.then([](auto&& results) { return results.getFirst(); });
@@ -94,7 +93,10 @@ void AnyTopic::Tell(Recorder& recorder) const {
   auto told =
       PublishRequest(TopicAt(ModuleContext::Of(*actor_).OneWayOrigin(), id_), recorder.messages)
           .send();
-  OwnTopics::NotePublishing(ActorParts::Of(ModuleContext::Of(*actor_).Access("Tell()")), id_);
+}
+
+void AnyTopic::EraseWithActor() const {
+  OwnTopics::Add(ActorParts::Of(ModuleContext::Of(*actor_).Access("GetOwnTopic()")), id_);
 }
 
 void AnyTopic::TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {

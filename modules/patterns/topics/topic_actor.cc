@@ -175,7 +175,7 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
                                                    .caller = caller,
                                                    .may_hold = Allows(who.by, kRightToHold),
                                                    .serial = topic.actor.turn_number()},
-                                                  log.span(), options_.subscribers_max);
+                                                  log.SpanOfReaders(), options_.subscribers_max);
   if (absl::IsPermissionDenied(next.status()))
     return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
   if (!next.ok()) return Failed(absl::StrCat(name, next.status().message()));

@@ -14,8 +14,10 @@ using ::testing::Not;
 
 class PrivacyTest : public VaultFixture {
  protected:
+  // The topic "hall" is the own topic of the vault "hall".
   void Say(const std::string& text, const std::string& vault = "hall") {
-    EXPECT_THAT(CallVault("ann", vault + "/say", "{'topic':'hall','text':'" + text + "'}"),
+    const std::string topic = vault == "hall" ? "" : "hall";
+    EXPECT_THAT(CallVault("ann", vault + "/say", "{'topic':'" + topic + "','text':'" + text + "'}"),
                 HasSubstr(" 200 "));
     cluster_->Run(absl::Milliseconds(100));
   }
@@ -90,9 +92,9 @@ TEST_P(PrivacyTest, OnlyTheCallerSeesItsSecrets) {
   Start({"a"}, 1);
   const std::string ann = "'a':{'name':'ann','password':'hunter2'}";
   EXPECT_THAT(CallVault("ann", "v/open", "{'keys':{" + ann + "}}"), HasSubstr(" 200 "));
-  EXPECT_THAT(
-      Connect("a", "phone", "7100").Ask("GET /actors/Vault?state=true HTTP/1.1\r\nHost: localhost\r\n\r\n"),
-      AllOf(HasSubstr(R"("name":"ann","password":"<secret>")"), Not(HasSubstr("hunter"))));
+  EXPECT_THAT(Connect("a", "phone", "7100")
+                  .Ask("GET /actors/Vault?state=true HTTP/1.1\r\nHost: localhost\r\n\r\n"),
+              AllOf(HasSubstr(R"("name":"ann","password":"<secret>")"), Not(HasSubstr("hunter"))));
 
   // The words of a declared error go into logs. Its value goes to the caller.
   EXPECT_THAT(CallVault("ann", "v/open", "{'keys':{" + ann + ",'b':{}}}"),

@@ -29,11 +29,13 @@ class VaultActor final : public Vault::Actor {
   Task<uint64_t> Count() override { co_return ++state_.calls; }
   Task<uint64_t> Size() const override { co_return state_.contents.size(); }
   Task<void> Erase(std::string last_words) override {
-    if (!last_words.empty()) co_await Say(std::string(context().key()), last_words);
+    if (!last_words.empty()) co_await Say("", last_words);
     context().Erase();
   }
   Task<void> Say(std::string topic, std::string text) override {
-    GetTopic<Crier>(context(), topic).Tell([&](auto& all) { all.Said(text); });
+    const auto say = [&](auto& all) { all.Said(text); };
+    topic.empty() ? GetOwnTopic<Crier>(context()).Tell(say)
+                  : GetTopic<Crier>(context(), topic).Tell(say);
     co_return;
   }
   Task<void> Open(uint16_t, Map<std::string, Keyholder::Value> keys) override {
