@@ -22,8 +22,9 @@ struct TopicMessage {
   # A TopicMessage is a call that the topic makes to each subscriber.
   interface @0 :UInt64;
   method @1 :UInt16;
-  params @2 :Data;  # A Cap'n Proto message in standard framing, followed by its RefTable
-                    # (call.capnp).
+  params @2 :Data $Troupe.secret;
+  # A Cap'n Proto message in standard framing, followed by its RefTable (call.capnp). Traces cannot
+  # see which of its fields are secret, so they show none of it.
   user @3 :Text;    # The user of the public port who has published. Only the topic sets it.
   owner @4 :UInt64; # A hash of the user or address whose call at a public port has caused the
                     # message, also through actors, or 0. The port charges the deliveries to it.

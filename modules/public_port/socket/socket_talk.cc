@@ -160,7 +160,7 @@ Task<void> SocketTalk::Renew(const SocketMessage& message) {
   co_await Pay(standing_.size());
   const SharedUser user = co_await FindUser(message.token);
   if (user == nullptr) co_return;
-  if (user->name != self_.user->name)
+  if (user->name != self_.user->name || user->issuer != self_.user->issuer)
     co_return self_.Refuse(
         0, self_.Logged({PublicReason::kForbidden, "member token: expected one of the same user"}));
   Welcome(user);

@@ -21,8 +21,8 @@ namespace {
 constexpr size_t kClaimNameBytesMax = 256;  // Each item of a list repeats its name.
 
 // Decoders ignore the spare bits of the last character, so up to 16 texts stand for the same bytes.
-// Only the one that an encoder writes counts here. Otherwise anybody could respell a token, and
-// pass a proxy's list of revoked ones.
+// Only the one that an encoder writes counts here. An ECDSA signature (r, s) still has the twin
+// (r, -s), so revoke tokens by a claim, and not by their text.
 std::optional<std::string> DecodePartOfJwt(const std::string& part) {
   std::string bytes;
   if (!absl::WebSafeBase64Unescape(part, &bytes) || absl::WebSafeBase64Escape(bytes) != part)
