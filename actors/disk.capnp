@@ -10,7 +10,7 @@ struct DiskSeal {
   # Ties the record store to its cluster and its write-ahead log (docs/protocol.md P3.28). Each
   # checkpoint of the whole node writes it again.
 
-  format @0 :UInt32;  # Of the checkpoints and of the log. A program refuses every other one.
+  formatLevel @0 :UInt32;  # The format level that a program must know to read the checkpoints.
   clusterHi @1 :UInt64;
   clusterLo @2 :UInt64;
   logHi @3 :UInt64;

@@ -6,6 +6,11 @@
 # uses any part of a map, it checks the whole map: sets must be sorted and without duplicates, each
 # replica of a shard must be named by the current boot number of a node, and counts must be within
 # membership/map/limits.h.
+#
+# Nodes decode a map and encode it again, so an older node would drop a field that it does not know.
+# A new field therefore stays at its default until the map has the format level that has brought it,
+# and so does a new command (P10). Clients read maps of every level, so what they get may only gain
+# fields that they can ignore.
 
 @0xd3a1c95e0b7f4286;
 
@@ -22,8 +27,8 @@ $Codec.textMax("kTextBytesMax");
 struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
   # The complete cluster map: the value that the register stores and that every node gets.
 
-  format @0 :UInt32 $Codec.constant("kClusterFormat") $Codec.check("CheckClusterFormat");
-  # A program refuses every format but its own.
+  formatLevel @0 :UInt32;       # Which formats nodes may write. Only RaiseLevel changes it. A node
+                                # refuses a map whose level its program does not know.
   version @1 :UInt64;           # Rises with every command that changes the map. Never 0.
   generation @2 :UInt64;        # Rises with `troupe recover --node`, which an operator runs after
                                 # most voters were lost. Nodes ignore maps of older generations.
@@ -49,7 +54,7 @@ struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
 
 struct ClusterHeader $Codec.type("ClusterHeader") $Codec.check("CheckClusterHeader") {
   # The first fields of ClusterState, so that a voter can read a map as this struct.
-  format @0 :UInt32 $Codec.constant("kClusterFormat") $Codec.check("CheckClusterFormat");
+  formatLevel @0 :UInt32 $Codec.check("CheckLevelOfMap");
   version @1 :UInt64;
   generation @2 :UInt64;
   cluster @3 :Wire.Id128;
@@ -152,6 +157,8 @@ struct Node $Codec.type("NodeEntry") {
   # (P6.8). A missing number counts as 0.
   build @14 :UInt64;            # Identifies the build of the program that its process runs.
   workers @15 :UInt16;          # Shard s belongs to the worker s mod `workers` of its process.
+  knownLevel @16 :UInt32;       # The highest format level that its program knows.
+  troupeVersion @17 :Text;      # Such as "1.0.0". Only for people to read.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -223,6 +230,7 @@ struct Command $Codec.type("Command") {
     addOutline @16 :AddOutline;
     endGrace @17 :Absence;
     reportDisk @18 :ReportDisk;
+    raiseLevel @19 :RaiseLevel;
   }
 
   struct Join $Codec.type("Join") {
@@ -245,6 +253,11 @@ struct Command $Codec.type("Command") {
     timeMs @12 :UInt64;         # The wall clock of the new process, in Unix time. The epochs of the
                                 # shards on its disk are raised to it (map/shard_rules.h).
     workers @13 :UInt16;
+    knownLevel @14 :UInt32;
+    troupeVersion @15 :Text;
+  }
+  struct RaiseLevel $Codec.type("RaiseLevel") {
+    level @0 :UInt32;
   }
   struct Drain $Codec.type("Drain") {
     node @0 :Text;

@@ -88,6 +88,10 @@ interface Operator {
 
   confirmClock @5 () -> OperatorAnswer;
   # Says that the callee's time is right after a jump, so that actors expire again (P9.5).
+
+  raiseLevel @6 (level :UInt32) -> OperatorAnswer;
+  # Raises the cluster's format level, for good (P10.3). 0 means the highest level that any member
+  # knows. Refused unless all members know the level.
 }
 
 struct ExchangeAnswer {
@@ -179,6 +183,8 @@ struct Founder $Codec.type("Founder") {
   types @6 :List(Cluster.OutlinedType) $Codec.max("kTypesMax");
   build @7 :UInt64;
   workers @8 :UInt16;
+  knownLevel @9 :UInt32;
+  troupeVersion @10 :Text;
 }
 
 struct OperatorAnswer $Codec.type("OperatorReply") {
@@ -188,6 +194,7 @@ struct OperatorAnswer $Codec.type("OperatorReply") {
   # LOST.
   version @2 :UInt64;        # The version of the cluster map that shows the result.
   generation @3 :UInt64;
+  formatLevel @4 :UInt32;    # The format level of that map.
 }
 
 struct SurveyAnswer $Codec.type("SurvivorState") {

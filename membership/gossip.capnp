@@ -20,8 +20,9 @@ struct Header $Codec.type("GossipHeader") {
   # Every datagram and push/pull has a Header, in which the sender describes itself.
 
   version @0 :UInt16;
-  # `version` is the protocol version of the sender. A receiver with another version drops, counts
-  # and reports the message.
+  # `version` is 1 in every troupe 1.x. Gossip also reaches nodes that know no cluster map yet, so
+  # it may only gain fields that a receiver can ignore, and can drop when it passes a rumour on. A
+  # receiver drops, counts and reports a message of another version.
 
   cluster :group { hi @1 :UInt64; lo @2 :UInt64; }
   # `cluster` is the id of the sender's cluster. A receiver of another cluster drops, counts and

@@ -35,8 +35,13 @@ PulseOptions OptionsOf(const Introduction& peer, Side side) {
 
 }  // namespace
 
+// Version 1: troupe 1.0. Every 1.x keeps speaking it, so that older clients go on working.
+LinkVersions SpokenLinkVersions() { return {.lowest = 1, .highest = 1}; }
+
 void Encode(const Introduction& from, wire::Hello::Builder out) {
-  out.setVersion(kProtocolVersion);
+  out.setLowestVersion(from.versions.lowest);
+  out.setHighestVersion(from.versions.highest);
+  out.setKnownLevel(from.known_level);
   out.setClusterName(Ptr(from.cluster_name));
   WriteId(from.cluster, out.initCluster());
   out.setGeneration(from.generation);
@@ -57,6 +62,8 @@ void Encode(const Introduction& from, wire::Hello::Builder out) {
 
 Introduction Decode(wire::Hello::Reader in) {
   Introduction out;
+  out.versions = {in.getLowestVersion(), in.getHighestVersion()};
+  out.known_level = in.getKnownLevel();
   out.cluster_name = Text(in.getClusterName());
   out.cluster = ReadId(in.getCluster());
   out.generation = in.getGeneration();
@@ -76,20 +83,25 @@ Introduction Decode(wire::Hello::Reader in) {
 
 namespace {
 
-std::optional<RefusalReason> JudgeVersion(const std::string& ours, const std::string& theirs,
-                                          uint16_t version) {
-  if (version == kProtocolVersion) return std::nullopt;
-  return RefusalReason{wire::Refusal::Reason::VERSION,
-                       absl::StrCat("node ", ours, " speaks protocol version ", kProtocolVersion,
-                                    ", ", theirs, " speaks ", version, "; upgrade the older one")};
+uint16_t AgreedVersion(const Introduction& ours, const Introduction& theirs) {
+  return std::min(ours.versions.highest, theirs.versions.highest);
+}
+
+std::optional<RefusalReason> JudgeVersions(const Introduction& ours, const Introduction& theirs) {
+  const uint16_t lowest = std::max(ours.versions.lowest, theirs.versions.lowest);
+  if (theirs.versions.lowest != 0 && AgreedVersion(ours, theirs) >= lowest) return std::nullopt;
+  return RefusalReason{
+      wire::Refusal::Reason::VERSION,
+      absl::StrCat(ours.node, " speaks the link versions ", ours.versions.lowest, " to ",
+                   ours.versions.highest, ", and ", theirs.node, " speaks ", theirs.versions.lowest,
+                   " to ", theirs.versions.highest, "; upgrade the older one")};
 }
 
 }  // namespace
 
-std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
-                                   uint16_t version) {
+std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs) {
   using Reason = wire::Refusal::Reason;
-  if (auto other = JudgeVersion(ours.node, theirs.node, version)) return other;
+  if (auto other = JudgeVersions(ours, theirs)) return other;
   if (theirs.cluster_name != ours.cluster_name) {
     return RefusalReason{Reason::CLUSTER_NAME,
                          absl::StrCat("node ", ours.node, " is of cluster \"", ours.cluster_name,
@@ -130,10 +142,14 @@ void SendHello(FrameStream& stream, uint16_t kind, const Introduction& ours, Rol
   stream.Send(kind, message);
 }
 
-DialedLink FinishDial(Host& host, std::unique_ptr<FrameStream> stream, kj::Own<Frame> answer) {
+DialedLink FinishDial(Host& host, std::unique_ptr<FrameStream> stream, const Introduction& ours,
+                      kj::Own<Frame> answer) {
   if (answer->kind() == wire::KIND_WELCOME) {
     auto peer = Decode(answer->header<wire::Hello>());
-    auto link = kj::heap<Link>(host, std::move(stream), std::move(peer), Side::kDialed);
+    if (auto refusal = JudgeVersions(ours, peer))
+      return {DialOutcome::kConnected, {}, refusal->reason, std::move(refusal->detail)};
+    const uint16_t version = AgreedVersion(ours, peer);
+    auto link = kj::heap<Link>(host, std::move(stream), std::move(peer), Side::kDialed, version);
     return {DialOutcome::kConnected, kj::mv(link), std::nullopt, ""};
   }
   KJ_REQUIRE(answer->kind() == wire::KIND_REFUSAL,
@@ -161,8 +177,8 @@ kj::Promise<DialedLink> SayHello(Host& host, kj::Own<kj::AsyncIoStream> raw,
   stream->SendPreamble(preamble);
   SendHello(*stream, wire::KIND_HELLO, ours, ours.role);
   auto answer = stream->ReadOne(kHelloBytesMax);
-  return answer.then([&host, stream = std::move(stream)](kj::Own<Frame> frame) mutable {
-    return FinishDial(host, std::move(stream), kj::mv(frame));
+  return answer.then([&host, stream = std::move(stream), ours](kj::Own<Frame> frame) mutable {
+    return FinishDial(host, std::move(stream), ours, kj::mv(frame));
   });
 }
 
@@ -276,20 +292,20 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
                      is_node = connection.is_node](
                         kj::Own<Frame> frame) mutable -> kj::Promise<kj::Own<Link>> {
     KJ_REQUIRE(frame->kind() == wire::KIND_HELLO, "the first frame is not a hello", frame->kind());
-    auto hello = frame->header<wire::Hello>();
-    auto theirs = Decode(hello);
+    auto theirs = Decode(frame->header<wire::Hello>());
     theirs.certificate = std::move(certificate);
-    // `judge` may have side effects, so it must not see a hello of another protocol version.
-    auto refusal = JudgeVersion(ours.node, theirs.node, hello.getVersion());
+    // `judge` may have side effects, so it must not see a peer that has no version in common.
+    auto refusal = JudgeVersions(ours, theirs);
     if (!refusal) refusal = JudgeCertificate(theirs, is_node);
     if (!refusal) {
       auto own_refusal = judge(theirs);
-      refusal = Judge(ours, theirs, hello.getVersion());
+      refusal = Judge(ours, theirs);
       if (!refusal) refusal = std::move(own_refusal);
     }
     if (!refusal) {
       SendHello(*stream, wire::KIND_WELCOME, ours, theirs.role);
-      return kj::heap<Link>(host, std::move(stream), std::move(theirs), Side::kAccepted);
+      const uint16_t version = AgreedVersion(ours, theirs);
+      return kj::heap<Link>(host, std::move(stream), std::move(theirs), Side::kAccepted, version);
     }
     capnp::MallocMessageBuilder message;
     auto out = message.initRoot<wire::Refusal>();
@@ -366,10 +382,12 @@ kj::Own<kj::AsyncIoStream> PrefixedStream(std::string first, kj::Own<kj::AsyncIo
 
 // ---- An open link: delivers received frames
 
-Link::Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, Side side) noexcept
+Link::Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, Side side,
+           uint16_t version) noexcept
     : host_(host),
       stream_(std::move(stream)),
       peer_(std::move(peer)),
+      version_(version),
       pulse_(OptionsOf(peer_, side)) {}
 
 Link::~Link() noexcept(false) = default;

@@ -20,8 +20,14 @@
 
 namespace troupe {
 
-// Rises with each change of a message. A peer with another version is refused.
-inline constexpr uint16_t kProtocolVersion = 28;
+// A range of link versions. The version of a link says which frames may be sent on it. A link has
+// the highest version that both sides speak (docs/protocol.md P10.1).
+struct LinkVersions {
+  uint16_t lowest = 0;
+  uint16_t highest = 0;
+};
+LinkVersions SpokenLinkVersions();  // Those of this program.
+
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
@@ -46,6 +52,8 @@ struct Introduction {
   ProcessIdentity process;
   uint64_t map_version = 0;
   bool is_extra = false;  // True if the dialer has another link to this node, and can do without.
+  LinkVersions versions = SpokenLinkVersions();
+  uint32_t known_level = 1;  // Of a node: see membership/map/format_level.h.
   // The common name in the certificate of this side. Empty if it has shown no certificate. The
   // hello does not contain this name: the side that receives the hello reads it from the
   // certificate.
@@ -55,15 +63,14 @@ struct Introduction {
 void Encode(const Introduction& from, wire::Hello::Builder out);
 Introduction Decode(wire::Hello::Reader in);
 
-// Why a peer may not connect. For example, the peer has another protocol version or cluster name.
+// Why a peer may not connect. For example, the peer has another cluster name.
 struct RefusalReason {
   wire::Refusal::Reason reason;
   std::string detail;
 };
 // Checks whether a peer may connect to this node. Returns the reason to refuse it, or nullopt.
-// `ours` is this node's hello, and `theirs` and `version` are from the peer's hello.
-std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
-                                   uint16_t version);
+// `ours` is this node's hello, and `theirs` the peer's.
+std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs);
 
 // How a link ended. Some ends are stronger evidence than others that the peer is dead
 // (docs/protocol.md P5).
@@ -93,7 +100,8 @@ class Link final : private FrameSink {
   };
 
   // `host` belongs to the event loop that uses the link, and must outlive the link.
-  Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, Side side) noexcept;
+  Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, Side side,
+       uint16_t version) noexcept;
   ~Link() noexcept(false);
   KJ_DISALLOW_COPY(Link);
 
@@ -102,6 +110,7 @@ class Link final : private FrameSink {
   void Start(Receiver& receiver);
 
   const Introduction& peer() const { return peer_; }
+  uint16_t version() const { return version_; }  // On which the two sides have agreed.
   FrameStream& stream() { return *stream_; }
   LinkRpc& rpc();  // See link_rpc.h. Its calls end with the link.
 
@@ -124,6 +133,7 @@ class Link final : private FrameSink {
   Host& host_;
   std::unique_ptr<FrameStream> stream_;
   Introduction peer_;
+  const uint16_t version_;
   LinkPulse pulse_;
   Receiver* receiver_ = nullptr;
   kj::Own<LinkRpc> rpc_;  // Null until it is used.

@@ -54,13 +54,20 @@ const kindRpc :UInt16 = 16;     # The header is a Message of Cap'n Proto RPC (ca
 struct Hello {
   # The first frame of each side. The acceptor's Hello is called the welcome. The acceptor must
   # refuse the dialer in these cases:
-  # - The versions differ.
+  # - The two ranges of link versions have no version in common.
+  # - The dialer is a node, and `knownLevel` is below the format level of the acceptor's map.
   # - The cluster names differ.
   # - Both cluster ids are set, and differ.
   # - The dialer is a node, and its generation is older than the acceptor's.
   # - `target` is set, and is not the acceptor's name.
+  #
+  # All frames after the hellos have the highest link version that both sides speak
+  # (docs/protocol.md P10.1). The preamble, Hello and Refusal come before that is known, so they may
+  # only gain fields that an older side can ignore.
 
-  version @0 :UInt16;     # The sender's protocol version.
+  highestVersion @0 :UInt16;  # The sender speaks the link versions from `lowestVersion` to this one.
+  lowestVersion @13 :UInt16;
+  knownLevel @14 :UInt32;     # The highest format level that the sender's program knows.
   clusterName @1 :Text;   # From --cluster; prevents joining another team's cluster by mistake.
   cluster @2 :Id128;      # Id of the cluster; zero while the sender does not know it.
   generation @3 :UInt64;  # The cluster's generation rises when `troupe recover --node` replaces
@@ -113,6 +120,7 @@ struct Refusal {
     busy @8;
     encryption @9;   # The acceptor takes only encrypted connections, and this one is not.
     certificate @10; # The dialer says that it is a node, but its certificate is not one of a node.
+    formatLevel @11; # The dialer's program is too old for the cluster. Its process must end.
   }
 }
 

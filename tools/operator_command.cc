@@ -80,6 +80,19 @@ absl::StatusOr<OperatorCommand> ReadConfirmClock(const std::vector<std::string>&
   return command;
 }
 
+absl::StatusOr<OperatorCommand> ReadRaiseLevel(const std::vector<std::string>& arguments) {
+  OperatorCommand command;
+  command.request.kind = OperatorRequest::Kind::kRaiseLevel;
+  Flags flags;
+  AddOperatorFlags(flags, command);
+  flags.Words("raise-level: expected one format level, such as 2, got",
+              [&level = command.request.level](const std::string& word) {
+                return level == 0 && absl::SimpleAtoi(word, &level) && level > 0;
+              });
+  if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
+  return command;
+}
+
 }  // namespace
 
 void AddClusterFlags(Flags& flags, ClusterAccess& cluster) {
@@ -113,6 +126,8 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
   flags.Switch("yes", command.request.confirmed,
                command.request.kind == OperatorRequest::Kind::kRemoveNode
                    ? "Also removes a node that runs, or on whose replicas shards still count."
+               : command.request.kind == OperatorRequest::Kind::kRaiseLevel
+                   ? "Confirms without being asked that there is no way back but a backup."
                    : "Confirms the loss without being asked.");
 }
 
@@ -120,6 +135,7 @@ absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments) {
   if (name == "remove-node") return ReadRemoveNode(arguments);
   if (name == "confirm-clock") return ReadConfirmClock(arguments);
+  if (name == "raise-level") return ReadRaiseLevel(arguments);
   OperatorCommand command;
   const bool recover = name == "recover";
   command.request.kind =
@@ -161,6 +177,9 @@ std::string Consequence(const OperatorRequest& request) {
     case OperatorRequest::Kind::kConfirmClock:
       return "the cluster's time counts as right, and all actors that have expired by it are "
              "erased";
+    case OperatorRequest::Kind::kRaiseLevel:
+      return "the nodes begin to write formats that older versions of troupe cannot read, so the "
+             "only way back is a backup from before";
     case OperatorRequest::Kind::kRemoveNode:
       return absl::StrCat("node ", request.node, " is no longer part of the cluster");
   }
@@ -177,6 +196,8 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
     if (!reply.shards.empty()) absl::StrAppend(&out, "; LOST: shards ", Shown(reply.shards));
   } else if (request.kind == OperatorRequest::Kind::kConfirmClock) {
     return "the clock is confirmed, and actors expire again\n";
+  } else if (request.kind == OperatorRequest::Kind::kRaiseLevel) {
+    out = absl::StrCat("the cluster has format level ", reply.format_level);
   } else if (request.kind == OperatorRequest::Kind::kRemoveNode) {
     out = Consequence(request);
   } else {
@@ -194,10 +215,11 @@ std::string ToJson(const OperatorReply& reply) {
     const std::string why(reply.status.message());
     return Json::Object({{"done", false}, {"reason", why}}).text() + "\n";
   }
-  const Json out = Json::Object({{"done", true},
-                                 {"shards", reply.shards},
-                                 {"version", reply.version},
-                                 {"generation", reply.generation}});
+  Json out = Json::Object({{"done", true},
+                           {"shards", reply.shards},
+                           {"version", reply.version},
+                           {"generation", reply.generation}});
+  if (reply.format_level != 0) out.Add({{"format_level", reply.format_level}});
   return out.text() + "\n";
 }
 

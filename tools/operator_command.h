@@ -1,4 +1,5 @@
-// Operator commands: `troupe recover`, `declare-lost`, `remove-node` and `confirm-clock`.
+// Operator commands: `troupe recover`, `declare-lost`, `remove-node`, `raise-level` and
+// `confirm-clock`.
 //
 // The functions read the command's arguments, ask the operator to confirm, send the request to a
 // node, and print the result.

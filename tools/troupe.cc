@@ -87,6 +87,8 @@ constexpr const char* kCommands = R"(
   rolling-restart          stops one node after the other, waits until it is back with all replicas,
                            and watches it. Stops at a crash or at rising errors, and says how to go
                            back. systemd, Kubernetes or the like must start the nodes again
+  raise-level [LEVEL]      ends an upgrade of troupe: lets the nodes write the formats of the new
+                           version. Older programs can then no longer be nodes; needs --yes
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
 {compensate}
@@ -269,7 +271,7 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
       [&modules](const std::string& name, const Arguments& rest) {
         return CallAndJudge(name, rest, modules);
       });
-  add({"recover", "declare-lost", "remove-node", "confirm-clock"}, Operate);
+  add({"recover", "declare-lost", "remove-node", "raise-level", "confirm-clock"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"runs", "dead-letters"}, RunRepairCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);

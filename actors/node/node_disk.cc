@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/disk.capnp.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -15,7 +16,9 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kDiskFormat = 19;
+// The last format level that has changed the checkpoints or the log. A later one is written only
+// once the cluster has it (docs/protocol.md P10.2).
+constexpr uint32_t kLevelOfRecords = 1;
 
 constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters.
 // This file of the data directory contains the id of the log, or kErasing. It is written before the
@@ -56,20 +59,19 @@ absl::StatusOr<DiskSeal> ReadSeal(RecordReader& records) {
                                     [&](std::string_view, std::string_view is) { bytes = is; });
   if (!scanned.ok()) return scanned;
   DiskSeal seal;
-  uint32_t format = kDiskFormat;
+  uint32_t level = 0;
   const auto malformed = kj::runCatchingExceptions([&] {
     if (bytes.empty()) return;
     const MessageIn<wire::DiskSeal> in(bytes);
-    format = in->getFormat();
+    level = in->getFormatLevel();
     seal = {{in->getClusterHi(), in->getClusterLo()},
             {in->getLogHi(), in->getLogLo()},
             in->getFirstFile()};
   });
   if (malformed != nullptr) return absl::DataLossError("the seal of the record store is malformed");
-  if (format == kDiskFormat) return seal;
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the actors in the data directory have format ", format, ", but this program reads only ",
-      kDiskFormat, ": start the program that wrote them"));
+  if (auto known = CheckKnowsLevel("the record store", level); !known.ok())
+    return DirectoryIsTooNew(known);
+  return seal;
 }
 
 kj::Promise<void> RemoveLogFilesBefore(Machine& machine, uint64_t first) {
@@ -189,7 +191,7 @@ Task<void> NodeDisk::Prepare(Id128 cluster) {
 
 Task<void> NodeDisk::WriteSeal(uint64_t first_file) {
   MessageOut<wire::DiskSeal> seal;
-  seal->setFormat(kDiskFormat);
+  seal->setFormatLevel(kLevelOfRecords);
   seal->setClusterHi(cluster_.hi);
   seal->setClusterLo(cluster_.lo);
   seal->setLogHi(log_->id().hi);

@@ -20,7 +20,7 @@
 
 namespace troupe {
 
-inline constexpr uint16_t kGossipVersion = 2;
+inline constexpr uint16_t kGossipVersion = 1;  // See Header in gossip.capnp.
 
 // With these limits, a datagram always has room for the header and one complete rumour about a live
 // member, with the member's name, addresses and metadata.

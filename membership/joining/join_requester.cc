@@ -12,6 +12,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 namespace {
@@ -158,6 +159,8 @@ Join JoinRequester::Command() const {
   command.nonce = self_.nonce;
   command.build = self_.options.build;
   command.workers = self_.options.workers;
+  command.known_level = self_.known_level;
+  command.troupe_version = kVersion;
   command.addresses = {self_.address};
   command.zone = self_.options.zone;
   command.roles = self_.options.roles;

@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 
@@ -21,6 +23,7 @@ struct Self {
   Machine& machine;
   Host& host;
   const MembershipOptions options;
+  const uint32_t known_level = NewestFormatLevel();
 
   std::string address;      // The address that others dial.
   Id128 nonce;              // Random id of this process.
@@ -57,9 +60,9 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(),         nonce,         {address},       options.zone,         options.roles,
-            storage,        options.types, options.retires, !disk_damage.empty(), options.build,
-            options.workers};
+    return {name(),          nonce,         {address},       options.zone,         options.roles,
+            storage,         options.types, options.retires, !disk_damage.empty(), options.build,
+            options.workers, known_level,   kVersion};
   }
 
   Introduction Introduce() const {
@@ -73,6 +76,7 @@ struct Self {
     out.address = address;
     out.process = machine.process();
     out.map_version = map_version;
+    out.known_level = known_level;
     return out;
   }
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/membership_mutations.h"
@@ -61,6 +62,7 @@ class MapChange {
   Result operator()(const SetConfig& c);
   Result operator()(const Forgive& c);
   Result operator()(const AddOutline& c);
+  Result operator()(const RaiseLevel& c);
 
   // Returns the process that the command has proven dead, or 0. Its leases are void (P4.3).
   Boot no_wait() const { return no_wait_; }
@@ -182,6 +184,7 @@ Result MapChange::operator()(const Join& c) {
   }
   if (c.disk_is_damaged && CountLastReplicas(after_, current, Kept::kOnDisk) > 0)
     return Refused("the damaged disk of node ", c.node, " has the last replica of some shards");
+  if (absl::Status s = CheckMayJoinLevel(after_, c.node, c.known_level); !s.ok()) return s;
   if (absl::Status s = CheckAbandonsNone(after_, c); !s.ok()) return s;
   if (absl::Status s = CheckFits(after_, c.node, c.types); !s.ok()) return s;
   if (node == nullptr) {
@@ -204,6 +207,8 @@ Result MapChange::operator()(const Join& c) {
   node->nonce = c.nonce;
   node->build = c.build;
   node->workers = c.workers;
+  node->known_level = c.known_level;
+  node->troupe_version = c.troupe_version;
   node->addresses = c.addresses;
   node->zone = c.zone;
   node->roles = c.roles;
@@ -714,6 +719,13 @@ Result MapChange::operator()(const AddOutline& c) {
   if (*both == type->outline) return Effect::kAlreadySo;
   type->outline = *std::move(both);
   if (absl::Status s = CheckOutlineBytes(after_.types); !s.ok()) return s;
+  return Effect::kChanged;
+}
+
+Result MapChange::operator()(const RaiseLevel& c) {
+  if (c.level <= after_.format_level) return Effect::kAlreadySo;
+  if (absl::Status s = CheckMembersKnowLevel(after_, c.level); !s.ok()) return s;
+  after_.format_level = c.level;
   return Effect::kChanged;
 }
 

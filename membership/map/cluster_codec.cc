@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/shard_rules.h"
 #include "troupe/membership/map/stored_types.h"
@@ -41,10 +42,9 @@ void Put(std::vector<NodeEntry>& nodes, NodeEntry node) {
 
 }  // namespace
 
-absl::Status CheckClusterFormat(uint32_t format) {
-  if (format == kClusterFormat) return absl::OkStatus();
-  return absl::UnimplementedError(absl::StrCat("the cluster map has format ", format,
-                                               ", but this program knows only ", kClusterFormat));
+absl::Status CheckLevelOfMap(uint32_t level) {
+  if (level == 0) return absl::InvalidArgumentError("the cluster map has no format level");
+  return CheckKnowsLevel("the cluster map", level);
 }
 
 absl::Status CheckClusterHeader(const ClusterHeader& header) {
@@ -84,6 +84,7 @@ absl::StatusOr<ClusterState> DecodeClusterState(std::span<const std::byte> bytes
   ClusterState state;
   const absl::Status read = codec::Parse(bytes, kValueBytesMax, [&](auto root) {
     const auto in = root.template getAs<wire::ClusterState>();
+    codec::Require(CheckLevelOfMap(in.getFormatLevel()));
     ReadInto(in, state);
     const auto outlines = in.getOutlines();
     codec::Limit("outlines", outlines.size(), state.types.size());
@@ -101,7 +102,7 @@ absl::StatusOr<ClusterHeader> DecodeClusterHeader(std::span<const std::byte> byt
 Bytes Diff(const ClusterState& from, const ClusterState& to) {
   ClusterDifference diff;
   diff.from_version = from.version;
-  diff.header = {to.version, to.generation, to.cluster, to.voters, to.pending};
+  diff.header = {to.version, to.generation, to.cluster, to.voters, to.pending, to.format_level};
   diff.config = to.config;
   for (const NodeEntry& node : to.nodes) {
     const NodeEntry* old = from.FindNode(node.name);
@@ -126,6 +127,7 @@ absl::StatusOr<ClusterState> ApplyDiff(const ClusterState& base, std::span<const
   if (absl::Status s = CheckBase(base, *diff); !s.ok()) return s;
   ClusterState state = base;
   state.version = diff->header.version;
+  state.format_level = diff->header.format_level;
   state.voters = std::move(diff->header.voters);
   state.pending = std::move(diff->header.pending);
   state.config = diff->config;

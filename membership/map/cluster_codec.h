@@ -2,7 +2,8 @@
 //
 // Pure functions. Decoders check the limits, and then the whole map, because the bytes come from
 // other nodes or from disk. The bytes are one Cap'n Proto message in standard framing. Errors:
-// InvalidArgument for malformed bytes; Unimplemented for another format.
+// InvalidArgument for malformed bytes; Unimplemented for a format level that this program does not
+// know.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +30,7 @@ struct ClusterHeader {
   Id128 cluster;
   std::vector<VoterId> voters;
   std::vector<VoterId> pending;
+  uint32_t format_level = 1;
 };
 absl::StatusOr<ClusterHeader> DecodeClusterHeader(std::span<const std::byte> bytes);
 
@@ -56,7 +58,8 @@ Bytes Diff(const ClusterState& from, const ClusterState& to);
 // start from exactly this map. The caller then asks for the whole new map.
 absl::StatusOr<ClusterState> ApplyDiff(const ClusterState& base, std::span<const std::byte> diff);
 
-// Write and read a map without its outlines, for clients. Write() is generated.
+// Write and read a map without its outlines, for clients. Write() is generated. Read() takes every
+// format level, because a client neither stores the map nor passes it on (P10.5).
 void Write(const ClusterState& state, wire::ClusterState::Builder out);
 absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in);
 
@@ -65,7 +68,7 @@ capnp::Data::Reader ToData(const SharedOutline& from);
 void ReadInto(capnp::Data::Reader in, SharedOutline& to);
 
 // The checks that cluster.capnp names.
-absl::Status CheckClusterFormat(uint32_t format);
+absl::Status CheckLevelOfMap(uint32_t level);
 absl::Status CheckClusterHeader(const ClusterHeader& header);
 
 }  // namespace troupe

@@ -85,6 +85,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
   state.config = config;
   state.config.shards = std::max<uint32_t>(1, config.shards);
   state.config.replicas = std::clamp<uint32_t>(config.replicas, 1, kReplicasMax);
+  state.format_level = std::ranges::min_element(founders, {}, &Founder::known_level)->known_level;
   Boot boot = 0;
   for (Founder& founder : founders) {
     NodeEntry node;
@@ -93,6 +94,8 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.nonce = founder.nonce;
     node.build = founder.build;
     node.workers = founder.workers;
+    node.known_level = founder.known_level;
+    node.troupe_version = std::move(founder.troupe_version);
     node.addresses = std::move(founder.addresses);
     node.zone = std::move(founder.zone);
     node.roles = std::move(founder.roles);
@@ -164,6 +167,9 @@ struct Describer {
   }
   std::string operator()(const ReportDisk& c) const {
     return absl::StrCat("ReportDisk ", c.node, " boot ", c.boot, c.is_low ? " low" : " has room");
+  }
+  std::string operator()(const RaiseLevel& c) const {
+    return absl::StrCat("RaiseLevel to ", c.level);
   }
   std::string operator()(const Leave& c) const {
     return absl::StrCat("Leave ", c.node, " boot ", c.boot);

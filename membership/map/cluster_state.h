@@ -87,8 +87,10 @@ struct NodeEntry {
   bool disk_is_low = false;  // Its disk is nearly full, so durable shards avoid it (P3.32).
   // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
   std::vector<uint64_t> schema_ranks = {};
-  uint64_t build = 0;    // The build that its process runs (runtime/program_build.h).
-  uint16_t workers = 1;  // Shard s belongs to the worker s mod `workers` of its process.
+  uint64_t build = 0;        // The build that its process runs (runtime/program_build.h).
+  uint16_t workers = 1;      // Shard s belongs to the worker s mod `workers` of its process.
+  uint32_t known_level = 1;  // The highest format level that its program knows (format_level.h).
+  std::string troupe_version = {};
 
   // A draining node either stops and will be back, or leaves for good.
   bool stopping() const { return state == NodeState::kDraining && will_return; }
@@ -164,8 +166,9 @@ inline RoleEntry ShardSetOf(const HostedType& type) {
 }
 
 struct ClusterState {
-  uint64_t version = 0;     // Rises by one with every applied command. 0 if there is no map yet.
-  uint64_t generation = 1;  // Rises with `troupe recover --node`. Nodes ignore older generations.
+  uint64_t version = 0;       // Rises by one with every applied command. 0 if there is no map yet.
+  uint64_t generation = 1;    // Rises with `troupe recover --node`. Nodes ignore older generations.
+  uint32_t format_level = 1;  // Which formats the nodes may write (format_level.h).
   Id128 cluster;
   ClusterConfig config;
   std::vector<VoterId> voters;  // The nodes that vote on the map, sorted.
@@ -233,6 +236,8 @@ struct Join {
   // raised to it (see kEpochSpan in shard_rules.h, and P3.27).
   uint64_t time_ms = 0;
   uint16_t workers = 1;
+  uint32_t known_level = 1;
+  std::string troupe_version = {};
   friend bool operator==(const Join&, const Join&) = default;
 };
 
@@ -391,10 +396,16 @@ struct AddOutline {
   friend bool operator==(const AddOutline&, const AddOutline&) = default;
 };
 
+// Raises the format level. Refused unless the programs of all members know the new one (P10.3).
+struct RaiseLevel {
+  uint32_t level = 0;
+  friend bool operator==(const RaiseLevel&, const RaiseLevel&) = default;
+};
+
 using Command =
     std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
                  Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
-                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk>;
+                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk, RaiseLevel>;
 
 // One of the nodes that create a new cluster together.
 struct Founder {
@@ -410,13 +421,16 @@ struct Founder {
   bool disk_is_damaged = false;
   uint64_t build = 0;
   uint16_t workers = 1;
+  uint32_t known_level = 1;
+  std::string troupe_version = {};
 };
 
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n
 // in the order given, and the map gets version n. All shards are spread over the founders that host
 // actor types. There must be at least one founder. The founders' names must differ, their actor
 // types must fit together, and a founder with durable types needs storage (hosted_types.h). If no
-// founder hosts an actor type, all shards are LOST.
+// founder hosts an actor type, all shards are LOST. The map gets the highest format level that all
+// founders know.
 ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> founders);
 
 std::string Describe(const Command& command);

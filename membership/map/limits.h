@@ -11,8 +11,6 @@
 
 namespace troupe {
 
-inline constexpr uint32_t kClusterFormat = 7;  // Rises with each change of the map's schema.
-
 inline constexpr size_t kNodesMax = 4096;
 // The map keeps at most this many nodes that have left the cluster. If there are more, the oldest
 // one is removed. Otherwise the map could grow without limit, because nodes may have random names.

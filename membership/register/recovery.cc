@@ -138,6 +138,8 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                  founder.disk_is_damaged,
                  founder.build};
     command.workers = founder.workers;
+    command.known_level = founder.known_level;
+    command.troupe_version = founder.troupe_version;
     auto joined = Apply(next, command);
     if (!joined.ok()) return joined.status();
     next = std::move(joined->state);

@@ -98,6 +98,8 @@ void LogMapChanges(const Log& log, const SharedMap& before, const ClusterState& 
         "a cluster of two nodes survives only the loss of the node that does not vote; with three "
         "nodes, it survives the loss of any one node");
   }
+  if (before != nullptr && before->format_level != map.format_level)
+    log.Info("the format level has risen", {{"level", map.format_level}});
   if (before == nullptr || before->voters != map.voters) {
     log.Info("voters",
              {{"names", absl::StrJoin(map.voters, ",", [](std::string* out, const VoterId& v) {
@@ -220,6 +222,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
     joiner.OnSeedAnswer(address, node);
   }
   void OnSeedProblem(const std::string& address, const Visit& visit) override {
+    if (visit.refused == wire::Refusal::Reason::FORMAT_LEVEL) announcer.TellUnfit(visit.problem);
     joiner.OnSeedProblem(address, visit);
   }
   // Overrides of RegisterShell::Owner.
@@ -395,7 +398,10 @@ std::optional<RefusalReason> Membership::Impl::JudgePeer(const Introduction& the
                          absl::StrCat("two nodes with one name: ", self.name(),
                                       " is in use by the process at ", self.address)};
   }
-  const NodeEntry* entry = maps.map() == nullptr ? nullptr : maps.map()->FindNode(theirs.node);
+  if (maps.map() == nullptr) return std::nullopt;
+  if (auto fits = CheckMayJoinLevel(*maps.map(), theirs.node, theirs.known_level); !fits.ok())
+    return RefusalReason{wire::Refusal::Reason::FORMAT_LEVEL, std::string(fits.message())};
+  const NodeEntry* entry = maps.map()->FindNode(theirs.node);
   if (entry != nullptr && entry->nonce != theirs.nonce && theirs.boot != 0 &&
       theirs.boot < entry->boot) {
     return RefusalReason{
@@ -497,6 +503,7 @@ void Membership::Impl::OnDialFailed(const std::string& node, const LinkLoss& los
     strangers.OnRefusal(node, loss.detail);
     if (*loss.refused == wire::Refusal::Reason::CLUSTER_ID) self.met_other_cluster = self.Now();
     if (*loss.refused == wire::Refusal::Reason::GENERATION) announcer.OnOutdated(loss.detail);
+    if (*loss.refused == wire::Refusal::Reason::FORMAT_LEVEL) announcer.TellUnfit(loss.detail);
   }
   const bool lasting = link_keeper.OnDialFailed(node, loss.dial);
   const auto member = gossip.swim().Find(node);

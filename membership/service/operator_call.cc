@@ -35,6 +35,10 @@ class OperatorServer final : public control::Operator::Server {
   kj::Promise<void> confirmClock(ConfirmClockContext call) override {
     return Perform(Kind::kConfirmClock, {}, call.getResults());
   }
+  kj::Promise<void> raiseLevel(RaiseLevelContext call) override {
+    return Perform({.kind = Kind::kRaiseLevel, .shards = {}, .level = call.getParams().getLevel()},
+                   call.getResults());
+  }
   kj::Promise<void> removeNode(RemoveNodeContext call) override {
     const auto in = call.getParams();
     if (in.getNode().size() > kTextBytesMax) return Failed("the name of the node is too long");
@@ -71,6 +75,11 @@ capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Cl
       return node.endRequest().send();
     case OperatorRequest::Kind::kConfirmClock:
       return node.confirmClockRequest().send();
+    case OperatorRequest::Kind::kRaiseLevel: {
+      auto call = node.raiseLevelRequest();
+      call.setLevel(request.level);
+      return call.send();
+    }
     case OperatorRequest::Kind::kRemoveNode: {
       auto call = node.removeNodeRequest();
       call.setNode(request.node.c_str());

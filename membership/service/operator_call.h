@@ -26,10 +26,12 @@ struct OperatorRequest {
     kEnd,            // Ends the asked node, as SIGTERM does.
     kRemoveNode,     // Removes `node`. The reply is Aborted while it hands over: ask again.
     kConfirmClock,   // Lets actors expire again after a jump of the clock.
+    kRaiseLevel,     // Raises the format level to `level`.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
   std::string node = {};
   bool confirmed = false;  // The operator has said yes to what the request gives up.
+  uint32_t level = 0;      // 0 means the highest level that any member knows.
 };
 
 struct OperatorReply {
@@ -37,6 +39,7 @@ struct OperatorReply {
   std::vector<ShardId> shards;
   uint64_t version = 0;
   uint64_t generation = 0;
+  uint32_t format_level = 0;
 };
 
 OperatorReply Refusal(absl::Status why);

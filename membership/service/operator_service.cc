@@ -8,6 +8,7 @@
 #include "troupe/membership/control.codec.h"
 #include "troupe/membership/joining/seen_map.h"
 #include "troupe/membership/links/alarm.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/removal.h"
 #include "troupe/membership/register/register_codec.h"
@@ -146,6 +147,7 @@ kj::Promise<OperatorReply> OperatorService::Perform(OperatorRequest request) {
         }
         if (request.kind == OperatorRequest::Kind::kRemoveNode)
           return Remove(std::move(request), 0);
+        if (request.kind == OperatorRequest::Kind::kRaiseLevel) return Raise(request.level);
         return RecoverShards(std::move(request.shards));
       });
 }
@@ -159,7 +161,19 @@ kj::Promise<OperatorReply> OperatorService::End() {
 }
 
 OperatorReply OperatorService::Done(std::vector<ShardId> shards) const {
-  return {absl::OkStatus(), std::move(shards), maps_.version(), maps_.map()->generation};
+  return {absl::OkStatus(), std::move(shards), maps_.version(), maps_.map()->generation,
+          maps_.map()->format_level};
+}
+
+kj::Promise<OperatorReply> OperatorService::Raise(uint32_t level) {
+  const ClusterState& map = *maps_.map();
+  if (level == 0) level = HighestLevelOfMembers(map);
+  if (level < map.format_level) {
+    return Refusal(absl::StrCat("the cluster has format level ", map.format_level,
+                                ", which never falls: to go back, restore a backup from before "
+                                "into a new cluster"));
+  }
+  return Execute({RaiseLevel{level}}, {});
 }
 
 // ---- Shards

@@ -59,6 +59,7 @@ class OperatorService {
   enum class Asker { kOperator, kCopies };
   kj::Promise<OperatorReply> Perform(OperatorRequest request);
   kj::Promise<OperatorReply> End();
+  kj::Promise<OperatorReply> Raise(uint32_t level);
   kj::Promise<OperatorReply> RecoverShards(std::vector<ShardId> shards);
   kj::Promise<OperatorReply> DeclareShardsLost(std::vector<ShardId> shards);
   kj::Promise<OperatorReply> Execute(std::vector<Command> commands, std::vector<ShardId> shards);

@@ -26,6 +26,7 @@ absl::Status MapRecord::Load(const AcceptorState& voter) {
     auto value = ValueOf(**record);
     absl::Status adopted = value.status();
     if (value.ok()) adopted = maps_.Adopt(*value).status();
+    if (absl::IsUnimplemented(adopted)) return DirectoryIsTooNew(adopted);
     if (!adopted.ok()) {
       return absl::DataLossError(
           absl::StrCat("record \"map\" of the data directory: ", std::string(adopted.message())));

@@ -28,6 +28,7 @@ absl::Status StoredVoter::Load() {
   if (!record.ok()) return record.status();
   if (!record->has_value() || (*record)->empty()) return absl::OkStatus();
   auto stored = DecodeStoredAcceptor(**record);
+  if (absl::IsUnimplemented(stored.status())) return DirectoryIsTooNew(stored.status());
   if (!stored.ok()) {
     return absl::DataLossError(absl::StrCat("record \"acceptor\" of the data directory: ",
                                             std::string(stored.status().message())));

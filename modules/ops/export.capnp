@@ -48,6 +48,7 @@ struct ExportAnswer {
   next @4 :StoredName;
   mapVersion @5 :UInt64;  # Of the node's map, whose outlines cover all that the shard stores.
   types @6 :List(Cluster.OutlinedType);  # Those of that map.
+  formatLevel @7 :UInt32;                # Likewise. Nothing that the shard stores has a higher one.
 
   struct CutShard {
     shard @0 :UInt32;

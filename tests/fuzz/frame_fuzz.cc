@@ -72,7 +72,7 @@ class HeaderReader final : public FrameSink {
     switch (frame.kind()) {
       case wire::KIND_HELLO: {
         const auto hello = Decode(frame.header<wire::Hello>());
-        Judge(Introduction(), hello, kProtocolVersion);
+        Judge(Introduction(), hello);
         break;
       }
       case wire::KIND_CALL: {

@@ -5,6 +5,7 @@
 #include "capnp/serialize.h"
 #include "cluster_fixture.h"
 #include "fuzz/register_bytes.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/runtime/random.h"
 
@@ -65,10 +66,10 @@ TEST(ClusterCodec, RefusesTypesThatNoStateHas) {
       << "the types are not sorted";
 }
 
-TEST(ClusterCodec, RefusesAnotherFormat) {
+TEST(ClusterCodec, RefusesAFormatLevelThatItDoesNotKnow) {
   ClusterState state = MakeCluster(3);
   Bytes bytes = Encoded(state, [](wire::ClusterState::Builder out) {
-    out.setFormat(kClusterFormat + 1);
+    out.setFormatLevel(NewestFormatLevel() + 1);
     out.disownShards();
   });
   EXPECT_EQ(DecodeClusterState(bytes).status().code(), absl::StatusCode::kUnimplemented);

@@ -80,11 +80,26 @@ TEST_F(LinkTest, ANodeThatDialsItselfIsTold) {
   EXPECT_EQ(Dial(Of("server", 1)).refused, wire::Refusal::Reason::OWN_ADDRESS);
 }
 
-TEST(Judge, AnotherVersionIsRefused) {
-  const auto refusal = Judge(Of("a", 1), Of("b", 2), 99);
-  ASSERT_TRUE(refusal.has_value());
-  EXPECT_EQ(refusal->reason, wire::Refusal::Reason::VERSION);
-  EXPECT_THAT(refusal->detail, HasSubstr("b speaks 99"));
+TEST_F(LinkTest, HasTheHighestVersionThatBothSidesSpeak) {
+  ours_.versions = {2, 5};
+  auto mine = Of("client", 2);
+  for (const auto& [versions, agreed] : {std::pair(LinkVersions{1, 3}, 3), {{5, 9}, 5}}) {
+    mine.versions = versions;
+    auto dialed = Dial(mine);
+    ASSERT_NE(dialed.link.get(), nullptr) << dialed.detail;
+    EXPECT_EQ(dialed.link->version(), agreed);
+    EXPECT_EQ(accepted_->version(), agreed);
+  }
+}
+
+TEST_F(LinkTest, IsRefusedWithoutACommonVersion) {
+  ours_.versions = {2, 5};
+  auto mine = Of("client", 2);
+  for (const LinkVersions versions : {LinkVersions{1, 1}, {0, 4}, {6, 7}}) {
+    mine.versions = versions;
+    EXPECT_EQ(Dial(mine).refused, wire::Refusal::Reason::VERSION);
+  }
+  EXPECT_THAT(refused_, HasSubstr("versions 2 to 5, and client speaks 6 to 7"));
 }
 
 TEST_F(LinkTest, RandomBytesAreTakenForAnotherProtocolAndHarmNothing) {

@@ -91,6 +91,9 @@ void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText
   out.Add("troupe_cluster_map_version", "gauge",
           "Version of the cluster map that this node knows. Rises with every change.",
           static_cast<double>(map.version));
+  out.Add("troupe_format_level", "gauge",
+          "The cluster's format level. Programs that do not know it cannot be nodes.",
+          map.format_level);
   out.Add("troupe_shards_primary", "gauge", "Shards that this node serves.", primaries);
   out.Add("troupe_shards_replicas", "gauge", "Replicas on this node, also those that it serves.",
           replicas);

@@ -88,7 +88,6 @@ BackupOnDisk BackupOnDisk::Open(const std::string& path) {
   fs::path file = path;
   if (std::error_code error; fs::is_directory(file, error)) {
     const auto files = ListBackups(file);
-    if (files.empty() && fs::exists(file / "manifest", error)) RefuseFormat(path, "9 or older");
     if (files.empty()) Throw(Failed(absl::StrCat(path, " has no whole backup")));
     file = files.rbegin()->second;
   }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/message_bytes.h"
@@ -20,13 +21,13 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kBackupFormat = 22;
 constexpr uint64_t kFooterMark = 0x6b6265'70756f7274;  // The text "troupebk".
 
+// Every format level keeps this footer, so that an older program can say why it refuses the file.
 struct BackupFooter {
   uint64_t manifest_bytes = 0;
   uint32_t crc32c = 0;  // Of the manifest.
-  uint32_t format = kBackupFormat;
+  uint32_t format_level = 0;
   uint64_t mark = kFooterMark;
 };
 
@@ -54,12 +55,6 @@ Manifest DecodeManifest(std::string_view bytes) {
 
 uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier) {
   return Crc32c(std::as_bytes(std::span(bytes)), earlier);
-}
-
-void RefuseFormat(const std::string& path, const std::string& format) {
-  Throw(Failed(absl::StrCat(path, " is a backup of format ", format,
-                            ", but this program reads only format ", kBackupFormat,
-                            ": restore it with the version of troupe that made it")));
 }
 
 bool WriteBackupBytes(int fd, std::string_view bytes) {
@@ -103,7 +98,7 @@ std::string Manifest::Encode() const {
     }
   }
   std::string bytes = out.ToBytes();
-  AppendFlat(BackupFooter{bytes.size(), ChecksumOfBytes(bytes)}, bytes);
+  AppendFlat(BackupFooter{bytes.size(), ChecksumOfBytes(bytes), info.format_level}, bytes);
   return bytes;
 }
 
@@ -122,9 +117,12 @@ BackupFile::BackupFile(std::string path, kj::AutoCloseFd fd)
   const std::string end = ReadChecked(size_ - sizeof footer, sizeof footer, std::nullopt);
   if (std::string_view in = end; !TakeFlat(in, footer) || footer.mark != kFooterMark)
     ThrowDamaged();
-  if (footer.format != kBackupFormat) RefuseFormat(path_, absl::StrCat(footer.format));
+  if (footer.format_level == 0) ThrowDamaged();
+  if (auto known = CheckKnowsLevel("the backup " + path_, footer.format_level); !known.ok())
+    Throw(Failed(std::string(known.message())));
   manifest_ = DecodeManifest(ReadChecked(size_ - sizeof footer - footer.manifest_bytes,
                                          footer.manifest_bytes, footer.crc32c));
+  manifest_.info.format_level = footer.format_level;
 }
 
 void BackupFile::ThrowDamaged() const {

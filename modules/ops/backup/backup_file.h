@@ -17,7 +17,6 @@
 namespace troupe {
 
 uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier = 0);
-[[noreturn]] void RefuseFormat(const std::string& path, const std::string& format);
 // Blocks until all bytes are written. Returns false, and sets errno, if they cannot be.
 bool WriteBackupBytes(int fd, std::string_view bytes);
 [[noreturn]] void ThrowUnwritable(const std::string& path);  // With the text for errno.

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -145,6 +146,9 @@ Task<BackupInfo> ClusterExport::CopyActors() {
   const Cut cut = co_await cutting;
   BackupInfo info{ClientAccess(client_).host().RandomId(), ClientAccess(client_).map()->cluster,
                   ClientAccess(client_).host().clock().WallNow()};
+  info.format_level = cut.format_level;
+  if (const absl::Status known = CheckKnowsLevel("the cluster", cut.format_level); !known.ok())
+    co_await Fail(std::string(known.message()));
   for (const ShardId shard : calls_->shards()) info.lineages[shard] = cut.shards.at(shard).lineage;
   sink_.Begin();
   auto copying = ForEachShard(calls_->shards(), kCopiedAtOnce, [this, &cut](ShardId shard) {
@@ -205,6 +209,7 @@ kj::Promise<ClusterExport::Cut> ClusterExport::AskWorkers(ShardCalls::WriteExpor
     auto take = [cut, shard = shard](Payload&& answer) {
       const MessageIn<wire::ExportAnswer> in(answer.bytes());
       cut->newest_map = std::max(cut->newest_map, {in->getMapVersion(), shard});
+      cut->format_level = std::max(cut->format_level, in->getFormatLevel());
       for (const auto listed : in->getShards()) {
         Shard& known = cut->shards[listed.getShard()];
         known = std::max(known, {listed.getEpoch(), listed.getLineage()});

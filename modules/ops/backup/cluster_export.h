@@ -67,6 +67,7 @@ class ClusterExport {
   struct Cut {
     std::map<ShardId, Shard> shards;
     std::pair<uint64_t, ShardId> newest_map;  // Its version, and a shard whose node has it.
+    uint32_t format_level = 1;                // Of that map.
   };
 
   Task<void> AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late);

@@ -53,6 +53,11 @@ ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, Resto
       options_(std::move(options)),
       contents_(BackupContents::Of(backup)),
       shards_(options_.only ? std::vector{ShardOf(*options_.only, *map_)} : calls_.shards()) {
+  if (backup.info.format_level > map_->format_level) {
+    Throw(Failed(absl::StrCat("the backup has format level ", backup.info.format_level,
+                              ", but the cluster only ", map_->format_level,
+                              ": upgrade its nodes, and run `troupe raise-level`")));
+  }
   if (options_.only && !HasActor(backup, *options_.only)) {
     Throw(Failed(absl::StrCat("the backup has no actor ", NameOf(*options_.only, map_.get()))));
   }

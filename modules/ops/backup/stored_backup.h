@@ -19,6 +19,7 @@ struct BackupInfo {
   absl::Time made_at = {};
   std::map<ShardId, uint64_t> lineages = {};  // Of all its shards.
   std::vector<HostedType> types = {};         // With the outlines that its actors need.
+  uint32_t format_level = 1;                  // That of its cluster at the cut.
 };
 
 struct StoredBackup {

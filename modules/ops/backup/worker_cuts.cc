@@ -61,6 +61,7 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ExportAnswer>();
   out.setMapVersion(self_.map_version());
+  out.setFormatLevel(self_.map->format_level);
   switch (request.which()) {
     case wire::ExportRequest::PREPARE:
       if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));

@@ -35,6 +35,8 @@ Json JsonOf(const NodeRow& row) {
                            {"replicas", row.replicas},
                            {"learners", row.learners},
                            {"build", NameOfBuild(row.build)},
+                           {"troupe_version", row.troupe_version},
+                           {"known_format_level", row.known_level},
                            {"keeps_crashing", row.keeps_crashing}});
   const auto& answer = row.answer;
   if (!answer.trouble.empty()) {
@@ -168,6 +170,7 @@ Json JsonOf(const StatusReport& report) {
                                     {"roles", JsonOfRows(report.roles)}});
   return Json::Object({{"cluster", report.cluster},
                        {"version", report.version},
+                       {"format_level", report.format_level},
                        {"summary", Summary(report)},
                        {"grade", NameOf(FindingsOf(report).front().grade)},
                        {"coordinator", report.coordinator},

@@ -66,6 +66,8 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   row.address = node.addresses.empty() ? "" : node.addresses.front();
   row.zone = node.zone;
   row.build = node.build;
+  row.troupe_version = Printable(node.troupe_version);
+  row.known_level = node.known_level;
   row.stopped = node.will_return;
   for (const auto& shard : map.shards) {
     row.primaries += shard.primary == node.boot;
@@ -325,6 +327,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   StatusReport report;
   report.cluster = map.cluster.ToString();
   report.version = map.version;
+  report.format_level = map.format_level;
   report.coordinator = MostSay(answers);
   for (const auto& voter : map.voters) report.voters.push_back(voter.node);
   report.config = map.config;

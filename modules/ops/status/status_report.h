@@ -92,6 +92,8 @@ struct NodeRow {
   bool keeps_crashing = false;  // See ReplicaNodes::KeepsCrashing().
   bool stopped = false;   // It has ended in order, or is about to. See NodeEntry::will_return.
   uint64_t reserved = 0;  // Shards that keep the place of its replica.
+  std::string troupe_version = {};  // These two are from the map, so known of a node that is down.
+  uint32_t known_level = 1;
 };
 
 // A crash of a node within the last hour, whether or not an actor is to blame.
@@ -127,6 +129,7 @@ struct MoveRow {
 struct StatusReport {
   std::string cluster;
   uint64_t version = 0;
+  uint32_t format_level = 1;
   std::string coordinator;  // The coordinator that most nodes name. Empty if none does.
   std::vector<std::string> voters;
   ClusterConfig config;

@@ -217,16 +217,27 @@ std::string TypesLine(const StatusReport& report) {
   return out + "\n";
 }
 
-// Returns a line like "builds   3fa2c107 on n1; 90be44d2 on n2, n3".
-std::string BuildsLine(const StatusReport& report) {
-  std::map<uint64_t, std::vector<std::string>> nodes;
-  for (const NodeRow& node : report.nodes) nodes[node.build].push_back(node.name);
+// Returns a text like "3fa2c107 on n1; 90be44d2 on n2, n3", if `what` returns a node's build.
+std::string OnWhichNodes(const StatusReport& report, std::string (*what)(const NodeRow&)) {
+  std::map<std::string, std::vector<std::string>> nodes;
+  for (const NodeRow& node : report.nodes) nodes[what(node)].push_back(node.name);
   std::vector<std::string> parts;
-  for (const auto& [build, names] : nodes) {
-    parts.push_back(absl::StrCat(NameOfBuild(build), " on ",
-                                 nodes.size() == 1 ? "all nodes" : absl::StrJoin(names, ", ")));
+  for (const auto& [value, names] : nodes) {
+    parts.push_back(
+        absl::StrCat(value, " on ", nodes.size() == 1 ? "all nodes" : absl::StrJoin(names, ", ")));
   }
-  return absl::StrCat("builds   ", absl::StrJoin(parts, "; "), "\n");
+  return absl::StrJoin(parts, "; ");
+}
+
+std::string ProgramLines(const StatusReport& report) {
+  std::string out = absl::StrCat(
+      "builds   ", OnWhichNodes(report, [](const NodeRow& n) { return NameOfBuild(n.build); }),
+      "\ntroupe   ", OnWhichNodes(report, [](const NodeRow& n) { return n.troupe_version; }),
+      "; format level ", report.format_level);
+  const auto oldest = std::ranges::min_element(report.nodes, {}, &NodeRow::known_level);
+  if (oldest != report.nodes.end() && oldest->known_level > report.format_level)
+    absl::StrAppend(&out, ", which `troupe raise-level` can raise to ", oldest->known_level);
+  return out + "\n";
 }
 
 std::string FailingLines(const StatusReport& report, Paint paint) {
@@ -284,7 +295,7 @@ std::string ToTable(const StatusReport& report, Paint paint) {
                                  report.cluster, ", cluster map version ", report.version, "\n");
   absl::StrAppend(&out, "decides  ", report.coordinator.empty() ? "nobody now" : report.coordinator,
                   " coordinates; voters ", absl::StrJoin(report.voters, ", "), "\n");
-  absl::StrAppend(&out, ConfigLines(report), TypesLine(report), BuildsLine(report));
+  absl::StrAppend(&out, ConfigLines(report), TypesLine(report), ProgramLines(report));
   absl::StrAppend(&out, ShardLine(report, paint), MoveLines(report), "\n");
   std::vector<Cells> rows = {{"NODE", "STATE", "SEEN", "ADDRESS", "ZONE", "TYPES", "PRIMARY",
                               "REPLICAS", "LEARNING", "ACTIVE", "STORED", "CALLS"}};

@@ -18,6 +18,7 @@ namespace {
 
 // Begins the note of a turn. The name of its reminder follows.
 struct FiringNote {
+  uint64_t bytes;  // Of this struct, to which a later format level may add.
   int64_t due_ns;
   uint64_t missed;
   int64_t since_ns;
@@ -29,15 +30,16 @@ struct FiringNote {
 std::string NoteOf(const ReminderTable::Firing& firing) {
   const auto& [told, since, set_by, next] = firing;
   std::string note;
-  AppendFlat(FiringNote{absl::ToUnixNanos(told.due), told.missed, absl::ToUnixNanos(since), set_by,
-                        absl::ToUnixNanos(next.at), next.utc_offset_s},
-             note);
+  AppendFlat(
+      FiringNote{sizeof(FiringNote), absl::ToUnixNanos(told.due), told.missed,
+                 absl::ToUnixNanos(since), set_by, absl::ToUnixNanos(next.at), next.utc_offset_s},
+      note);
   return note + told.name;
 }
 
 std::optional<ReminderTable::Firing> FiringOf(std::string_view note) {
   FiringNote head;
-  if (!TakeFlat(note, head)) return std::nullopt;
+  if (!TakeFlat(note, head) || head.bytes != sizeof head) return std::nullopt;
   return {{{std::string(note), absl::FromUnixNanos(head.due_ns), head.missed},
            absl::FromUnixNanos(head.since_ns),
            head.set_by,

@@ -317,14 +317,16 @@ TEST(Errors, OfNodesThatDoNotBelongTogetherNameWhatDiffers) {
     return out;
   };
   auto ours = of("a", 1), theirs = of("b", 2);
-  auto told = [&](uint16_t version) {
-    auto refusal = troupe::Judge(ours, theirs, version);
+  auto told = [&](troupe::LinkVersions versions) {
+    theirs.versions = versions;
+    auto refusal = troupe::Judge(ours, theirs);
     return refusal ? refusal->detail : "none";
   };
-  EXPECT_THAT(told(99), AllOf(HasSubstr("speaks protocol version"), HasSubstr("b speaks 99")));
+  EXPECT_THAT(told({98, 99}),
+              AllOf(HasSubstr("speaks the link versions"), HasSubstr("b speaks 98 to 99")));
   ours.cluster = {1, 1};
   theirs.cluster = {2, 2};
-  EXPECT_THAT(told(troupe::kProtocolVersion),
+  EXPECT_THAT(told(ours.versions),
               HasSubstr("has the data directory or the seeds of another cluster"));
 }
 

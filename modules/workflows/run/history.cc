@@ -38,10 +38,13 @@ std::string KeyOfDue(const std::string& id, int64_t at) {
   return key;
 }
 
+// An entry is the size of its head in one byte, the head, the size of the text, the text and the
+// value. By the first byte, a later format level can tell its longer heads from these.
 template <typename Head>
 std::string Pack(const Head& head, std::string_view text, std::string_view value) {
   std::string out;
-  out.reserve(sizeof head + sizeof(uint32_t) + text.size() + value.size());
+  out.reserve(1 + sizeof head + sizeof(uint32_t) + text.size() + value.size());
+  AppendFlat(uint8_t{sizeof head}, out);
   AppendFlat(head, out);
   AppendFlat(static_cast<uint32_t>(text.size()), out);
   out.append(text).append(value);
@@ -52,7 +55,9 @@ std::string Pack(const Head& head, std::string_view text, std::string_view value
 template <typename Head>
 std::string Unpack(const MapPosition& found, Head& head, std::string& text) {
   std::string_view in = found ? found.value() : "", taken;
-  if (uint32_t size; !TakeFlat(in, head) || !TakeFlat(in, size) || !TakeBytes(in, size, taken))
+  uint8_t head_bytes;
+  if (uint32_t size; !TakeFlat(in, head_bytes) || head_bytes != sizeof head ||
+                     !TakeFlat(in, head) || !TakeFlat(in, size) || !TakeBytes(in, size, taken))
     throw PageTree::Error{"an entry is missing or damaged"};
   text = taken;
   return std::string(in);
