@@ -45,7 +45,13 @@ foreach(mode plain certs)
   troupe_script_test(tools_one_address_${mode}_test one_address_test.sh troupe troupe-files-node ${mode})
   set_tests_properties(tools_one_address_${mode}_test PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-troupe_script_test(versions_golden_test versions/golden_test.sh troupe troupe-savings troupe-hello)
+# It has only the modules that it needs, because `./dev versions` builds it a second time.
+troupe_test_node(troupe-test-keeper SOURCES versions/keeper.cc
+  DEPENDS troupe::disk troupe::ops troupe::patterns troupe::queries troupe::reminders
+          troupe::state_map troupe::transactions troupe::watches troupe::workflows)
+troupe_schema(troupe-test-keeper versions/keeper.capnp)
+troupe_script_test(versions_released_test versions/released_test.sh troupe troupe-test-keeper)
+troupe_add_test(versions_patch_test COMMAND ${here}/versions/patch_test.sh)
 troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount)
 troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
 

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# released_test.sh TROUPE KEEPER: checks that this version opens the data directory and restores the
+# backups of each release in released/, and finishes the work that they have left open. If it fails,
+# your change breaks the clusters of users: see docs/formats.md. Do not record the files again.
+set -euo pipefail
+bin=$(dirname "$(readlink -f "$1")")
+source "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
+
+check_all() {
+  check "$bin" early
+  check "$bin" late
+  stop KILL n1
+  rm -r "$work/n1"
+}
+
+use_nodes 1
+for archive in "$here"/released/*.tar.xz; do
+  rm -rf "$work/backups"
+  (cd "$work" && cmake -E tar xf "$archive")
+  start "$bin" n1
+  await_health "$bin"
+  check_all
+
+  "$bin/troupe-test-keeper" --check-backup "$work/backups" >"$work/check.log"
+  start "$bin" n1
+  await_health "$bin"
+  "$bin/troupe" restore "$work/backups" &>"$work/restore.log"
+  check_all
+  echo "the data directory and the backups of $(basename "$archive" .tar.xz) are understood"
+done
