@@ -2,6 +2,8 @@ pkg_check_modules(TROUPE_ZLIB REQUIRED IMPORTED_TARGET GLOBAL zlib)
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)  # Used header-only.
 # This file includes all of xxHash, whose macros must not reach other files.
 set_source_files_properties(blobs/blob_sums.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Only programs that run tasks are to link the functions of libstdc++ that this file interposes.
+set_source_files_properties(ranks/file_streams.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 troupe_module(compute MODULES reminders state_map watches
   DEPENDS PkgConfig::TROUPE_ZLIB PACKAGES zlib
   ROOMS . os bulk node blobs ranks mpi teams bags map_reduce program

@@ -7,7 +7,8 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc ../ranks/*.cc)
 add_library(troupe_mpi SHARED ${sources})
 add_library(troupe::mpi ALIAS troupe_mpi)
 troupe_join_sources(troupe_mpi)
-set_source_files_properties(file_streams.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(fenced_open.cc ../ranks/file_streams.cc
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # As one file, the compiler can inline the messenger into the calls.
 set_target_properties(troupe_mpi PROPERTIES EXPORT_NAME mpi UNITY_BUILD_BATCH_SIZE 0
   LIBRARY_OUTPUT_DIRECTORY ${built}/lib INSTALL_RPATH_USE_LINK_PATH ON)
@@ -24,8 +25,9 @@ string(REGEX MATCHALL "\n[A-Za-z_]+ MPI_[A-Za-z_]+\\([^)]*\\)" functions "${head
 string(REGEX REPLACE " (MPI_[A-Za-z_]+\\()" " P\\1" declarations "${functions};\n")
 file(CONFIGURE OUTPUT ${built}/include/mpi_profiling.h CONTENT "@declarations@")
 list(TRANSFORM functions REPLACE "[^ ]+ ([A-Za-z_]+).*" "LINKER:--defsym=P\\1=\\1")
-# file_streams.h explains the names from libstdc++.
+# file_streams.h explains the names from libstdc++, and fenced_open.cc those from the C library.
 set(interposed "_ZNSt12__basic_fileIcE[CD]1E*; _ZNSt13basic_filebufIcSt11char_traitsIcEEC1EOS2_;")
+string(APPEND interposed " open; open64; fopen; fopen64;")
 file(CONFIGURE OUTPUT exports CONTENT "{ global: MPI*; PMPI*; ${interposed} local: *; };\n")
 target_link_options(troupe_mpi PRIVATE ${functions}
   LINKER:--version-script=${CMAKE_CURRENT_BINARY_DIR}/exports,-Bsymbolic-functions,--as-needed)

@@ -15,6 +15,11 @@ auto& protected_memory = *new std::map<int, MutableBytes>;
 size_t ids_at_restore = SIZE_MAX;
 OutputFiles* output_files = nullptr;
 auto& files_piece = *new std::string;  // Of the newest step.
+// That piece ends with this byte if the step was saved because MPIX_Should_save() said so.
+constexpr char kSavedOnNotice = '!';
+// What the last call of MPIX_Should_save() has said, if no step was saved since.
+enum class Notice { kNone, kNew, kRepeated } told_notice = Notice::kNone;
+bool may_repeat_notice = false;  // Until the first such call after the restore of such a step.
 
 // Why all ranks meet. Each reason has its own tag, below that of MPI_Finalize().
 enum class Meeting : int32_t { kSave = 1, kRestore, kShouldSave };
@@ -66,11 +71,32 @@ bool AtAnyRank(bool mine, Meeting meeting) {
 
 // Ranks may share a file, so none may write while its length is taken.
 std::string MeasureFiles() {
+  output_files->CheckBuffers();
   output_files->Flush();
   const bool any_has_files = AtAnyRank(!output_files->empty(), Meeting::kSave);
   std::string piece = output_files->Measure();
   if (any_has_files) AtAnyRank(true, Meeting::kSave);
+  if (told_notice == Notice::kNew) piece += kSavedOnNotice;
   return piece;
+}
+
+// Lets `work` shorten or replace the files while no rank writes to them.
+void SetFilesBack(const auto& work) {
+  output_files->Flush();
+  if (!AtAnyRank(!output_files->empty(), Meeting::kRestore)) return;
+  work();
+  AtAnyRank(true, Meeting::kRestore);
+  output_files->Reattach();
+  AtAnyRank(true, Meeting::kRestore);
+}
+
+// A loop that saves at its top must save the restored step again, or it would keep the output that
+// it has repeated since the restore. So it gets the answer that made it save the first time. For a
+// loop that saves at its bottom, that only costs one more step.
+bool RepeatsNotice() {
+  if (!std::exchange(may_repeat_notice, false)) return false;
+  output_files->Flush();
+  return AtAnyRank(output_files->HasGrown(), Meeting::kShouldSave);
 }
 
 // After a restart, a program that opens a named file with "w" too late loses its beginning. That
@@ -116,7 +142,12 @@ int MPIX_Protect_file(const char* path) {
   });
 }
 int MPIX_Should_save(int* flag) {
-  return Call([&] { At(flag) = AtAnyRank(host->ShouldSave(), Meeting::kShouldSave); });
+  return Call([&] {
+    told_notice = RepeatsNotice() ? Notice::kRepeated : Notice::kNone;
+    if (AtAnyRank(host->ShouldSave(), Meeting::kShouldSave)) told_notice = Notice::kNew;
+    host->may_stop_early = false;
+    At(flag) = told_notice != Notice::kNone;
+  });
 }
 int MPIX_Save(int64_t step) {
   return Call([&] {
@@ -127,8 +158,16 @@ int MPIX_Save(int64_t step) {
                    "a restart will fail, unless it protects each id before MPIX_Restore()");
     }
     FinishBackground();
-    // A loop that saves at its top saves the restored step again, which changes nothing.
-    if (host->restored_step != static_cast<uint64_t>(step)) files_piece = MeasureFiles();
+    // A loop that saves at its top saves the restored step again. The files already had all that
+    // it has written since the restore.
+    if (host->restored_step == static_cast<uint64_t>(step)) {
+      SetFilesBack([] { output_files->CutBack(); });
+    } else {
+      files_piece = MeasureFiles();
+      host->may_stop_early = told_notice != Notice::kNone;
+    }
+    told_notice = Notice::kNone;
+    may_repeat_notice = false;
     std::vector<int> ids;
     checkpoints->Save(step, PiecesOfStep<Input>(ids));
   });
@@ -146,12 +185,8 @@ int MPIX_Restore(int64_t* step) {
     for (const auto& [id, memory] : protected_memory) SavedSize(id);
     std::vector<int> ids;
     At(step) = *checkpoints->Restore(PiecesOfStep<RestoreTarget>(ids));
-    output_files->Flush();
-    if (!AtAnyRank(!output_files->empty(), Meeting::kRestore)) return;
-    output_files->Refill();
-    AtAnyRank(true, Meeting::kRestore);
-    output_files->Reattach();
-    AtAnyRank(true, Meeting::kRestore);
+    may_repeat_notice = files_piece.ends_with(kSavedOnNotice);
+    SetFilesBack([] { output_files->Refill(); });
   });
 }
 int MPIX_Saved_size(int id, size_t* bytes) {

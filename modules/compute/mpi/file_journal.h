@@ -8,9 +8,9 @@
 //   .troupe-RUN/epoch-ORIGIN/     the lock of the present epoch, and what its ranks have done once
 //
 // The journal also fences off ranks of earlier epochs, which may live on a machine that was cut off
-// or frozen. A rank kills itself when the lock of its epoch is gone. It looks ten times a second
-// and when it continues after SIGSTOP, and a new epoch waits longer than that before it touches a
-// file.
+// or frozen. A rank kills itself when the lock of its epoch is gone. It looks ten times a second,
+// when it continues after SIGSTOP, and when it opens a file to write (fenced_open.cc). A new epoch
+// waits longer than that tenth of a second before it touches a file.
 //
 // Errors: RankError, or a std::exception.
 #pragma once

@@ -5,7 +5,8 @@
 
 #include <cstring>
 
-#include "troupe/compute/mpi/file_streams.h"
+#include "troupe/compute/mpi/hidden_buffers.h"
+#include "troupe/compute/ranks/file_streams.h"
 #include "troupe/compute/ranks/flush_output.h"
 
 namespace troupe::mpi {
@@ -169,6 +170,21 @@ void OutputFiles::Flush() const {
   }
 }
 
+void OutputFiles::CheckBuffers() const {
+  for (const auto& [descriptor, path] : Descriptors()) {
+    bool is_seen = false;
+    FlushFileStreams([&, one = descriptor](int other) {
+      is_seen |= other == one;
+      return false;
+    });
+    std::FILE* stream = nullptr;
+    ForEachStdioStream([&, one = descriptor](std::FILE* other) {
+      if (::fileno_unlocked(other) == one) stream = other;
+    });
+    if (!is_seen) RequireNoHiddenBuffer(path, stream);
+  }
+}
+
 std::string OutputFiles::Measure() {
   std::string piece(kFilesPieceStart);
   CheckUnchanged();
@@ -254,6 +270,21 @@ void OutputFiles::Refill(const Path& path, const Mark& mark) const {
   SyncDirectory(path.parent_path());
   fs::remove(kept.path);
   SyncDirectory(kept.path.parent_path());  // If it came back, it would count as the newer copy.
+}
+
+bool OutputFiles::HasGrown() const {
+  return std::ranges::any_of(files_, [](const auto& entry) {
+    return ReadableFile(entry.first).length() > entry.second.length;
+  });
+}
+
+void OutputFiles::CutBack() const {
+  CheckUnchanged();
+  for (const auto& [path, mark] : files_) {
+    if (mark.length == kAbsent || ReadableFile(path).length() <= mark.length) continue;
+    const OwnFd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+    RequireOfFile(file && ::ftruncate(file.get(), mark.length) == 0, "write", path);
+  }
 }
 
 void OutputFiles::Reattach() const {

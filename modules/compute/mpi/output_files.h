@@ -30,6 +30,8 @@ class OutputFiles {
 
   // Writes all that this process buffers for the files to their disks.
   void Flush() const;
+  // Throws if a file is open with a buffer that Flush() cannot reach (hidden_buffers.h).
+  void CheckBuffers() const;
   // Returns the piece of a step. All ranks must have flushed, and none may write meanwhile.
   std::string Measure();
   // Throws if the bytes of the last step have changed, as far as a look at both their ends shows.
@@ -40,7 +42,12 @@ class OutputFiles {
   void MoveAside(ConstBytes piece);
   // Copies the files back. All ranks must have flushed.
   void Refill();
-  // Lets this process's descriptors go on at the ends of the files. All ranks must have refilled.
+  // Returns true if a file is longer than at the last step.
+  bool HasGrown() const;
+  // Cuts off what the files have gained since then. All ranks must have flushed.
+  void CutBack() const;
+  // Lets this process's descriptors go on at the ends of the files. All ranks must have refilled
+  // or cut them.
   void Reattach() const;
 
  private:

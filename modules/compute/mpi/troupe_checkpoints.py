@@ -70,5 +70,6 @@ def save(step, state):
 def should_save():
     """Returns True at all ranks if a machine or the whole run will end soon."""
     flag = ctypes.c_int(0)
+    _flush()
     _call("MPIX_Should_save", ctypes.byref(flag))
     return flag.value != 0

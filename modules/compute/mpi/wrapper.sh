@@ -33,5 +33,8 @@ for argument; do
   arguments+=("$argument")
 done
 [[ $has_input ]] || link=()
-# Our folders come first, because build files often name those of another MPI.
-exec "${show[@]}" "${compiler[@]}" "${compile[@]}" "${link[@]:0:1}" "${arguments[@]}" "${link[@]:1}"
+# Our folders come first, because build files often name those of another MPI. So does our library,
+# which must precede a -lstdc++ among the arguments to see the program's file streams.
+first=()
+((${#link[@]} == 0)) || first=("${link[0]}" "-Wl,--push-state,--no-as-needed,-ltroupe_mpi,--pop-state")
+exec "${show[@]}" "${compiler[@]}" "${compile[@]}" "${first[@]}" "${arguments[@]}" "${link[@]:1}"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "troupe/compute/node/blob_backend.h"
+#include "troupe/compute/ranks/file_streams.h"
 #include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"
@@ -218,6 +219,7 @@ class TaskInChild final : public TaskContext {
       const RunOutcome outcome =
           RunTask(functions, texts_[ChildKind::kFunction], *this, message->bytes);
       std::cout.flush();  // The result must not count before the task's output is written.
+      FlushFileStreams([](int) { return true; });
       FlushOutput();
       if (!pipe_.Send({ChildKind::kOutcome, static_cast<uint64_t>(outcome.kind)}, outcome.bytes)) {
         return;

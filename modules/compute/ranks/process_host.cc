@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -27,6 +28,24 @@ constexpr absl::Duration kYieldForIfCrowded = absl::Milliseconds(2);
 constexpr uint64_t kLooksPerPoll = 8;
 constexpr int kSleepMsMax = 50;
 constexpr int kNoNode = -1, kClosedByWrapper = -2;  // In place of a channel.
+constexpr absl::Duration kWaitForLastStep = absl::Seconds(30);
+
+std::atomic<bool> rank_has_notice = false;
+struct sigaction programs_sigterm = {};  // The program's own handler, if it has one.
+std::atomic<bool> program_got_sigterm = false;
+
+void OnSigtermOfRank(int signal, siginfo_t* info, void* context) {
+  static std::atomic<bool> is_inside = false;  // The program's handler may pass the signal back.
+  rank_has_notice = true;
+  if (programs_sigterm.sa_handler == SIG_DFL || is_inside.exchange(true)) return;
+  program_got_sigterm = true;
+  if ((programs_sigterm.sa_flags & SA_SIGINFO) != 0) {
+    programs_sigterm.sa_sigaction(signal, info, context);
+  } else {
+    programs_sigterm.sa_handler(signal);
+  }
+  is_inside = false;
+}
 
 int FindChannel() {
   const char* const variable = std::getenv(kRankChannelVariable);
@@ -66,7 +85,7 @@ std::unique_ptr<ProcessHost> ProcessHost::Join() {
     std::atexit([] { SendNote(node_channel, {NoteHead::kExit, uint64_t(::getpid())}); });
   }
   static_cast<RankPlace&>(*host) = host->welcome_.place;
-  host->saved_step_ = host->restored_step;
+  host->stored_step_ = host->saved_step_ = host->restored_step;
   host->ShareMemory();
   host->MoveToOwnCore();
   return host;
@@ -100,7 +119,24 @@ void ProcessHost::MoveToOwnCore() const {
 void ProcessHost::Leave() {
   const auto delivered = [](const auto& entry) { return entry.second->HasDelivered(); };
   while (std::ranges::count_if(sockets_, delivered) < std::ssize(sockets_)) PollFiles(1);
+  if (uses_checkpoints_ && (program_got_sigterm || may_stop_early)) DieOfSigterm();
   SendNote(node_channel, {NoteHead::kLeave});
+}
+
+// A program that stops early exits like one that has finished. So the team starts again from the
+// last step, which is right for both.
+void ProcessHost::DieOfSigterm() {
+  Report(RankReport::kWarning,
+         "it ends after the notice of an eviction, so its work does not count as finished");
+  const absl::Time limit = Now() + kWaitForLastStep;
+  while (SavedStep() != stored_step_ && Now() < limit) ::usleep(5000);
+  FlushOutput();
+  sigset_t none;
+  ::sigemptyset(&none);
+  ::pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  std::signal(SIGTERM, SIG_DFL);
+  std::raise(SIGTERM);
+  std::_Exit(128 + SIGTERM);
 }
 
 void ProcessHost::Abort(const std::string& why, int exit_code) {
@@ -201,33 +237,39 @@ void ProcessHost::Report(RankReport report, const std::string& text) {
     std::fprintf(stderr, "troupe: %s: %s\n", NameOf(rank).c_str(), text.c_str());
     return;
   }
-  if (report == RankReport::kUsesCheckpoints && HasNode()) TakeSigtermAsNotice();
+  uses_checkpoints_ |= report == RankReport::kUsesCheckpoints && HasNode();
+  TakeSigtermAsNotice();
   FlushOutput();  // The node may now kill the process.
   SendNote(node_channel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
 }
 
 // A machine that shuts down sends SIGTERM to all its processes, and the rank must live until its
-// next step. A handler of the program stays.
+// next step. A handler of the program is still called. The program may install one at any time, so
+// each call for checkpoints looks again.
 void ProcessHost::TakeSigtermAsNotice() {
-  static std::atomic<bool>* notice;
-  notice = &has_notice_;
   struct sigaction action;
-  if (::sigaction(SIGTERM, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
-  action.sa_handler = [](int) { *notice = true; };
-  action.sa_flags = SA_RESTART;
+  if (!uses_checkpoints_ || ::sigaction(SIGTERM, nullptr, &action) != 0) return;
+  if (action.sa_handler == SIG_IGN || action.sa_sigaction == OnSigtermOfRank) return;
+  programs_sigterm = action;
+  if (action.sa_handler == SIG_DFL) action.sa_flags = SA_RESTART;
+  action.sa_flags |= SA_SIGINFO;
+  action.sa_sigaction = OnSigtermOfRank;
   ::sigaction(SIGTERM, &action, nullptr);
 }
 
 bool ProcessHost::ShouldSave() {
+  TakeSigtermAsNotice();
   if (HasNode()) ReadNotes();
-  return has_notice_;
+  return rank_has_notice;
 }
 
 void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
   FlushOutput();  // No restart writes the output before this step again.
   if (!HasNode()) return void(saved_step_ = step);
+  TakeSigtermAsNotice();
+  stored_step_ = step;
   loaded_ = nullptr;
-  has_notice_ = false;
+  rank_has_notice = false;
   const MemoryFile part = MemoryFile::Of(pieces);
   const bool sent = SendNote(node_channel, {NoteHead::kStore, step, balance}, "", part.fd.get());
   CheckSystem(sent ? 0 : -1, "reach its node");
@@ -256,7 +298,7 @@ void ProcessHost::ReadNotes() {
     if (note->head.kind == NoteHead::kSaved) {
       saved_step_ = note->head.number;
     } else if (note->head.kind == NoteHead::kSaveSoon) {
-      has_notice_ = true;
+      rank_has_notice = true;
     } else if (const int other = note->head.number; machines[other] != machines[rank]) {
       const bool dialed = note->head.kind == NoteHead::kDialed;
       auto socket = std::make_unique<RankSocket>(std::move(note->file), welcome_,

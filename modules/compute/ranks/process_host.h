@@ -2,7 +2,6 @@
 // shared memory, and the others through sockets, which its node dials and accepts for it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <map>
 
@@ -21,12 +20,14 @@ class ProcessHost final : public RankHost {
   // the process is the only rank, and saves nothing. Call it once. Errors: RankError.
   static std::unique_ptr<ProcessHost> Join();
   // Waits until the other machines have all that this rank has sent. The process may then exit.
+  // If the program may have stopped early because of an eviction, kills the process instead.
   void Leave();
   // Ends this process and the team. The node adds the rank's name to `why`.
   [[noreturn]] static void Abort(const std::string& why, int exit_code);
   const Welcome& welcome() const { return welcome_; }
   // Returns true if this process or the team has had notice of its end since the last saved step.
   bool ShouldSave();
+  bool may_stop_early = false;  // True if the last that the program did was to save on notice.
 
   Pipe& PipeTo(int other) override;
   const std::vector<int>& Look() override;
@@ -42,6 +43,7 @@ class ProcessHost final : public RankHost {
   void ShareMemory();
   void MoveToOwnCore() const;
   void TakeSigtermAsNotice();
+  [[noreturn]] void DieOfSigterm();
   Pipe& AddPipe(int other);
   MemoryFile Ask(NoteHead question);
   void ReadNotes();
@@ -57,7 +59,8 @@ class ProcessHost final : public RankHost {
   OwnFd answer_;
   std::shared_ptr<const MutableBytes> loaded_;  // A program may ask for sizes before it restores.
   std::optional<uint64_t> saved_step_;
-  std::atomic<bool> has_notice_ = false;
+  std::optional<uint64_t> stored_step_;
+  bool uses_checkpoints_ = false;
   uint64_t looks_ = 0;
   absl::Time idle_since_;
   int next_sleep_ms_ = 0;  // 0 while the other ranks take this one for awake.

@@ -86,13 +86,18 @@ SaveDir::SaveDir(const TeamState& team)
       marker_("run-" + team.id.ToString()),
       program_(HashOfProgram(team.options)) {}
 
+uint64_t SaveDir::RunIn(const std::string& dir) {
+  uint64_t run = 0;
+  std::ifstream(fs::path(dir) / kLineageFile) >> run;
+  return run;
+}
+
 void SaveDir::Open(DiskChore& chore) const {
   std::string& note = chore.note;
   std::error_code error;
   fs::create_directories(dir_, error);
   if (error) RequireOfDisk(FileError("create", dir_, error.value()));
-  uint64_t run = 0;
-  std::ifstream(PathOf(kLineageFile)) >> run;
+  const uint64_t run = RunIn(dir_);
   std::optional<RankPart> found;
   for (const Folder& folder : List()) {
     if (!IsComplete(folder)) {

@@ -19,6 +19,8 @@ namespace troupe {
 class SaveDir {
  public:
   explicit SaveDir(const TeamState& team);  // `team` must outlive this object.
+  // Returns the run that has last used `dir` and has not finished, or 0.
+  static uint64_t RunIn(const std::string& dir);
 
   // Takes the directory over for the team. Puts into `chore` the step and origin of its newest
   // complete step, the run that the team goes on with, and a note. The other functions throw if

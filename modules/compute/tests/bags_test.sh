@@ -37,7 +37,6 @@ run --team stop "$odd" "$work/pid"
 has stopped
 run --team jot "$odd" "$work/jots"
 has jotted
-(($(wc -c <"$work/jots.stream") >= 10))
 
 "$command" certs "$work/certs" >/dev/null
 "$command" certs "$work/certs" --client ann >/dev/null

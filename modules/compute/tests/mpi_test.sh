@@ -67,6 +67,15 @@ troupe run -n 1 ./diary
 fails 'the numbers of saved steps must rise' troupe run -n 1 ./diary late
 build 'int64_t step; MPIX_Restore(&step); MPIX_Protect(0, x, 4); MPIX_Save(1)' troupe-mpicc -xc
 [[ $(./a.out 2>&1) == *"unless it protects each id before MPIX_Restore()"* ]]
+# However a program links libstdc++, its streams are flushed, or the run fails.
+troupe-mpicxx -c "$here/mpi/stream.cc"
+troupe-mpicc stream.o -lstdc++
+troupe run -n 1 ./a.out
+# shellcheck disable=SC2046
+cc stream.o -lstdc++ $(troupe-mpicc -showme:link)
+fails 'that MPIX_Save() cannot flush' troupe run -n 1 ./a.out
+troupe-mpicxx stream.o -static-libstdc++ -s
+fails 'that MPIX_Save() cannot flush' troupe run -n 1 ./a.out
 # Buffered sends take time in proportion to their number.
 build 'static char b[1 << 26]; MPI_Buffer_attach(b, sizeof b);
   for (int i = 0; i < 300000; ++i) MPI_Bsend(x, 1, MPI_INT, !*x, 0, W);

@@ -103,7 +103,7 @@ void StopBusyTask(Rank& me) {
 // Writes into the file that `common` names, and keeps it open.
 uint64_t Jot(TaskContext& task, uint64_t number) {
   static std::FILE* const file = std::fopen(task.common().c_str(), "a");
-  static std::ofstream stream(task.common() + ".stream", std::ios::app);  // Flushes only at exit.
+  static std::ofstream stream(task.common() + ".stream", std::ios::app);
   std::fputs("x", file);
   stream << "x";
   return number;
@@ -113,7 +113,10 @@ void RunJottingTasks(Rank& me) {
   const Bag bag(me.client(), "jot");
   me.Wait(bag.Open({.common = me.arguments().at(0)}));
   me.Wait(bag.Map<uint64_t>(NumbersBelow(10)));
-  me.SetResult(std::filesystem::file_size(me.arguments().at(0)) >= 10 ? "jotted" : "lost");
+  const auto is_written = [&](const char* suffix) {
+    return std::filesystem::file_size(me.arguments().at(0) + suffix) >= 10;
+  };
+  me.SetResult(is_written("") && is_written(".stream") ? "jotted" : "lost");
 }
 
 // Runs a bag of tasks on volunteer workers. Then waits until the file named by the first argument

@@ -16,6 +16,7 @@
 #include "operator_command.h"
 #include "run_program.h"
 #include "run_team.h"
+#include "troupe/compute/teams/save_dir.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -175,8 +176,11 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   options = ResolveProgram(*std::move(options), here);
   if (!options.ok()) return RefuseArguments(options.status());
   InspectProgram(*options, here);
+  // A team empties the directory before it tells that it has finished. If the cluster is lost in
+  // between, only the launcher still knows the run whose journals can set the named files back.
+  if (options->team.resume) options->team.run = SaveDir::RunIn(options->team.save_dir);
   std::random_device random;
-  options->team.run = uint64_t{random()} << 32 | random() | 1;
+  if (options->team.run == 0) options->team.run = uint64_t{random()} << 32 | random() | 1;
   auto plan = PlanRun(*options, here);
   if (!plan.ok()) return RefuseArguments(plan.status());
   // If standard input, output or error is closed, opens /dev/null in its place. Otherwise a pipe

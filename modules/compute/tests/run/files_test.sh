@@ -17,7 +17,7 @@ mv files expected
 # start ARGUMENT...: the run cannot end before finish is called.
 start() {
   touch hold
-  "$troupe" run -n 2 "$@" "$program" ${mistake:+"$mistake"} >"$out" 2>"$err" &
+  "$troupe" run -n 2 "$@" "$program" ${habit:+"$habit"} >"$out" 2>"$err" &
   launcher=$!
 }
 exits() {
@@ -112,11 +112,75 @@ a_rank_that_wakes_up_late_writes_nothing() {
   finish
 }
 
+# The program fences itself, because no test can pause a rank without a signal.
+a_rank_that_is_fenced_opens_no_file() {
+  prepare
+  habit=is-fenced start
+  finish
+  says "has lost the journal"
+}
+
+# The loop writes a line before it saves: at step 60 by itself, or else because it is asked to.
+a_loop_may_save_at_its_top() {
+  prepare
+  habit=saves-at-top start
+  await test -e at.70
+  kill -9 "$(pid_of_rank 1)"
+  finish
+  says "begins at step [1-9]"
+
+  prepare
+  touch rarely
+  habit=saves-at-top start
+  await test -e at.10
+  kill -TERM "$(pid_of_rank 1)"
+  await test -e at.150
+  kill -9 "$(pid_of_rank 1)"
+  finish
+  says "begins at step [1-9]"
+}
+
+a_program_that_stops_early_has_not_finished() {
+  local way
+  for way in handles-sigterm stops-when-asked; do
+    prepare
+    habit=$way start
+    await test -e at.30
+    kill -TERM "$(pid_of_rank 1)"
+    finish
+    says "does not count as finished"
+  done
+}
+
+# A team that has finished empties the directory, and its cluster may be lost before it says so.
+a_resumed_run_remembers_its_files_without_the_directory() {
+  prepare
+  start --save-dir steps
+  await test -e at.30
+  kill -9 "$launcher"
+  exits 137
+  await nothing_left
+  start --save-dir steps --resume
+  await test -e at.150
+  await starts 1
+  kill -STOP "$(pid_of n1)" "$(pid_of n2)" "$(pid_of n3)"
+  rm -r steps/*
+  kill -9 "$(pid_of n1)" "$(pid_of n2)" "$(pid_of n3)"
+  finish
+  says "begins at step 0"
+}
+
+fails_if_a_compressed_file_is_open_at_a_step() {
+  prepare
+  run 1 -n 2 "$program" compresses
+  says "the state of its compressor"
+}
+
 fails_if_a_file_cannot_be_set_back() {
   local harm
   for harm in "rm files/raw.1:has only 0 of its" "sed -i 5s/./x/ files/raw.1:have changed since then" "true:may only grow"; do
     prepare
-    mistake=$([[ $harm != true* ]] || echo truncate) start
+    habit=$([[ $harm != true* ]] || echo truncate) start
     await test -e at.150
     ${harm%:*}
     kill -9 "$(pid_of_rank 0)"

@@ -1,4 +1,4 @@
-#include "troupe/compute/mpi/file_streams.h"
+#include "troupe/compute/ranks/file_streams.h"
 
 #include <dlfcn.h>
 
@@ -6,7 +6,7 @@
 #include <mutex>
 #include <set>
 
-namespace troupe::mpi {
+namespace troupe {
 namespace {
 
 // Gives access to the file within a std::filebuf. A std::wfilebuf has the same layout up to there.
@@ -34,13 +34,17 @@ auto Original(const char* name) {
 }  // namespace
 
 // These are the names of std::__basic_file<char>'s constructor and destructor, and of the move
-// constructor of std::filebuf. The library's list of exports has them, too.
+// constructor of std::filebuf. The library's list of exports has them, too. They are weak, so
+// that a program can still link libstdc++ statically.
 #define TROUPE_FILE_CONSTRUCTOR "_ZNSt12__basic_fileIcEC1EP15pthread_mutex_t"
 #define TROUPE_FILE_DESTRUCTOR "_ZNSt12__basic_fileIcED1Ev"
 #define TROUPE_BUFFER_MOVE "_ZNSt13basic_filebufIcSt11char_traitsIcEEC1EOS2_"
-void ConstructFile(StreamFile* file, void* lock) __asm__(TROUPE_FILE_CONSTRUCTOR);
-void DestroyFile(StreamFile* file) __asm__(TROUPE_FILE_DESTRUCTOR);
-void MoveBuffer(std::filebuf* to, std::filebuf* from) __asm__(TROUPE_BUFFER_MOVE);
+[[gnu::weak, gnu::visibility("default")]] void ConstructFile(StreamFile* file, void* lock) __asm__(
+    TROUPE_FILE_CONSTRUCTOR);
+[[gnu::weak, gnu::visibility("default")]] void DestroyFile(StreamFile* file) __asm__(
+    TROUPE_FILE_DESTRUCTOR);
+[[gnu::weak, gnu::visibility("default")]] void MoveBuffer(
+    std::filebuf* to, std::filebuf* from) __asm__(TROUPE_BUFFER_MOVE);
 
 void ConstructFile(StreamFile* file, void* lock) {
   static const auto original = Original<StreamFile*, void*>(TROUPE_FILE_CONSTRUCTOR);
@@ -67,6 +71,12 @@ void MoveBuffer(std::filebuf* to, std::filebuf* from) {
   if (all.contains(&FileBuffer::FileOf(*from))) all.insert(&FileBuffer::FileOf(*to));
 }
 
+bool SeesFileStreams() {
+  std::filebuf model;
+  const std::lock_guard guard(StreamFiles::Get().mutex);
+  return StreamFiles::Get().all.contains(&FileBuffer::FileOf(model));
+}
+
 bool FlushFileStreams(const std::function<bool(int)>& wanted) {
   std::filebuf model;
   const auto offset =
@@ -81,4 +91,4 @@ bool FlushFileStreams(const std::function<bool(int)>& wanted) {
   return written;
 }
 
-}  // namespace troupe::mpi
+}  // namespace troupe
