@@ -231,10 +231,13 @@ void LocalTeam::OnMap() {
   for (const TeamNode& node : team_->nodes) {
     if (loop_.map->IsUp(node.boot)) continue;
     // A node that drains waits for the team's next step (TeamService::Drain()).
-    if (loop_.map->IsAlive(node.boot) && team_->uses_checkpoints) {
+    const bool drains = loop_.map->IsAlive(node.boot);
+    if (drains && (team_->uses_checkpoints || news_.uses_checkpoints)) {
       if (!std::exchange(news_.node_leaves, true)) AskActor();
       continue;
     }
+    // A node without ranks learns late that the team uses checkpoints, so it lets the others tell.
+    if (drains && epoch_ == nullptr) continue;
     return Interrupt(absl::StrCat("node ", node.name, " is gone"), absl::ZeroDuration());
   }
 }
