@@ -37,7 +37,7 @@ class GameActor final : public Game::Actor, public troupe::WithReminders {
 
   // Publishes the board, and starts the clock for the next move.
   void Announce() {
-    auto events = troupe::GetTopic<GameEvents>(context(), context().key());
+    auto events = troupe::GetOwnTopic<GameEvents>(context());
     events.Tell([&](auto& all) { all.Changed(state_.board); });
     if (state_.board.result.empty()) {
       SetReminder(context(), "move", {.after = absl::Minutes(5)});
