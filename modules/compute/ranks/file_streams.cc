@@ -26,9 +26,12 @@ struct StreamFiles {
   std::set<StreamFile*> all;
 };
 
+// If libstdc++ comes first in the search order, only this library's own calls arrive here.
 template <typename... Arguments>
 auto Original(const char* name) {
-  return reinterpret_cast<void (*)(Arguments...)>(::dlsym(RTLD_NEXT, name));
+  void* const next = ::dlsym(RTLD_NEXT, name);
+  return reinterpret_cast<void (*)(Arguments...)>(next != nullptr ? next
+                                                                  : ::dlsym(RTLD_DEFAULT, name));
 }
 
 }  // namespace
