@@ -26,7 +26,8 @@ constexpr uint64_t kFooterMark = 0x6b6265'70756f7274;  // The text "troupebk".
 // Every format level keeps this footer, so that an older program can say why it refuses the file.
 struct BackupFooter {
   uint64_t manifest_bytes = 0;
-  uint32_t crc32c = 0;  // Of the manifest.
+  // Of the manifest, XOR the level. A damaged level is then not taken for that of a newer troupe.
+  uint32_t crc32c = 0;
   uint32_t format_level = 0;
   uint64_t mark = kFooterMark;
 };
@@ -98,7 +99,9 @@ std::string Manifest::Encode() const {
     }
   }
   std::string bytes = out.ToBytes();
-  AppendFlat(BackupFooter{bytes.size(), ChecksumOfBytes(bytes), info.format_level}, bytes);
+  AppendFlat(
+      BackupFooter{bytes.size(), ChecksumOfBytes(bytes) ^ info.format_level, info.format_level},
+      bytes);
   return bytes;
 }
 
@@ -117,11 +120,13 @@ BackupFile::BackupFile(std::string path, kj::AutoCloseFd fd)
   const std::string end = ReadChecked(size_ - sizeof footer, sizeof footer, std::nullopt);
   if (std::string_view in = end; !TakeFlat(in, footer) || footer.mark != kFooterMark)
     ThrowDamaged();
+  const std::string manifest =
+      ReadChecked(size_ - sizeof footer - footer.manifest_bytes, footer.manifest_bytes,
+                  footer.crc32c ^ footer.format_level);
   if (footer.format_level == 0) ThrowDamaged();
   if (auto known = CheckKnowsLevel("the backup " + path_, footer.format_level); !known.ok())
     Throw(Failed(std::string(known.message())));
-  manifest_ = DecodeManifest(ReadChecked(size_ - sizeof footer - footer.manifest_bytes,
-                                         footer.manifest_bytes, footer.crc32c));
+  manifest_ = DecodeManifest(manifest);
   manifest_.info.format_level = footer.format_level;
 }
 
