@@ -216,11 +216,27 @@ TEST_P(ScriptTest, AShardThatMovesRunsTheCallsThatItsTurnsWaitFor) {
   do book_.keys["F"] = absl::StrCat("{", ++affinity, "}f");
   while (NodeOf("F") == NodeOf("B"));
   book_.keys["G"] = absl::StrCat("{", affinity, "}g");
+  // A move waits a second for a method with an effect. This one ends well before that, but only if
+  // the moving shard still runs the call to G.
+  RunFor(20, At("F").Play("play B ( sleep 500 play G ( +g ) ) +f"));
+  const std::string from = NodeOf("F");
+  cluster_->Leave(from);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return NodeOf("F") != from; }, absl::Milliseconds(900)));
+  EXPECT_EQ(StateOf("G"), "g");
+  EXPECT_EQ(StateOf("F"), "f");
+}
+
+TEST_P(ScriptTest, AMethodThatEndsJustAsItsShardStopsWaitingForItTakesEffectOnce) {
+  int affinity = 0;
+  do book_.keys["F"] = absl::StrCat("{", ++affinity, "}f");
+  while (NodeOf("F") == NodeOf("B"));
+  book_.keys["G"] = absl::StrCat("{", affinity, "}g");
   RunFor(20, At("F").Play("play B ( sleep 1000 play G ( +g ) ) +f"));
   const std::string from = NodeOf("F");
   cluster_->Leave(from);
   EXPECT_TRUE(cluster_->RunUntil([&] { return NodeOf("F") != from; }, absl::Seconds(2)));
-  EXPECT_EQ(StateOf("F") + StateOf("G"), "fg");
+  EXPECT_EQ(StateOf("F"), "f");  // Waits for the replay, if there is one.
+  EXPECT_EQ(StateOf("G"), "g");
 }
 
 TEST_P(ScriptTest, AMethodThatHasBegunEndsThoughItsDeadlinePassesBeforeTheFailover) {

@@ -54,7 +54,10 @@ TEST_P(PublicPortTest, AUserWithManyNewTopicsIsStoppedAtHalfOfTheMemory) {
   use(40);
   for (int topic = 0; topic < 200; ++topic) ASSERT_THAT(say("eve", topic), Is(200));
   use(50);
-  EXPECT_THAT(say("eve", 200), Is(503));
+  // Her method stores nothing itself, so it is refused only once its one-way call has overdrawn.
+  EXPECT_THAT(say("eve", 200), Is(200));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(say("eve", 201), Is(507, "storage-quota"));
   EXPECT_THAT(peer.Ask(Call("eve", "value")), Is(200));
   EXPECT_THAT(say("ann", 200), Is(200));
 }
