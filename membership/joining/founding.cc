@@ -129,7 +129,9 @@ std::string Founding::Trouble() const {
   const FounderChoice choice = Choice();
   const std::string silent = absl::StrJoin(choice.silent(), ", ");
   if (expect > 1 && (Candidates().size() < expect || silent.empty())) {
-    return absl::StrCat("--expect ", expect, ", but only ", met, " have met: start more nodes");
+    return absl::StrCat(
+        "--expect ", expect, ", but only ", met,
+        " have met: start more nodes, or check that they reach the addresses in --join");
   }
   if (expect > 1) {
     return absl::StrCat("waiting for ", silent, ", which --join names, because a cluster may be ",

@@ -203,8 +203,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                       stopped ? " stopped" : " down", served ? "; all actors are served" : "", but,
                       waiting),
          absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
-                      " again, on the same or another machine. If ",
-                      down.size() == 1 ? "it" : "one", " is gone for good: `troupe remove-node ",
+                      " again, on the same or another machine, with an empty directory if a disk "
+                      "is gone. Only to make the cluster smaller: `troupe remove-node ",
                       down.size() == 1 ? down.front() : "NAME", "`"),
          Since(report, down.front())});
   }

@@ -106,7 +106,8 @@ TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
   EXPECT_EQ(
       Summary(WithoutNodeB()),
       "b is down; all actors are served, but each shard has 2 of 3 replicas (for 75 s). Start it "
-      "again, on the same or another machine. If it is gone for good: `troupe remove-node b`.");
+      "again, on the same or another machine, with an empty directory if a disk is gone. Only to "
+      "make the cluster smaller: `troupe remove-node b`.");
   EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is down"));
 }
 
