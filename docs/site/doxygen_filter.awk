@@ -8,7 +8,7 @@ function plain(text,    parts, count, i, out) {
   if (text ~ /@`/) gsub(/`/, "", text)  # Doxygen would not find the end of this code.
   count = split(text, parts, "`")
   for (i = 1; i <= count; ++i) {
-    if (i % 2 == 1 || i == count) gsub(/[\\<>@#%&$"~]/, "\\\\&", parts[i])
+    if (i % 2 == 1 || i == count) gsub(/[\\<>@#%&$"]/, "\\\\&", parts[i])
     out = out (i > 1 ? "`" : "") parts[i]
   }
   return out
