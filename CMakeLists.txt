@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.24)
 # The version is in one place: runtime/version.h.
-file(STRINGS runtime/version.h version REGEX kVersion)
+file(STRINGS runtime/version.h version REGEX "char kVersion")
 string(REGEX REPLACE ".*\"(.*)\".*" "\\1" version "${version}")
 # CMake knows only numbers. Debian and pkg-config write 1.0.0~rc.1 for a version before 1.0.0.
 string(REGEX MATCH "^[0-9.]+" numbers ${version})
