@@ -11,4 +11,12 @@ namespace troupe {
 inline constexpr char kKeeperPidVariable[] = "_TROUPE_KEEPER";
 inline constexpr int kNoticeSignal = SIGURG;  // Any other process ignores it.
 
+// Takes the keeper's process id out of the environment, so that children do not inherit it.
+void FindKeeper();
+
+// Installs the handler of SIGTERM, or does nothing if FindKeeper() has found no keeper. Main sets
+// the signal's action just before it creates the node, and again when the node is told to end. So
+// call this after each of the two.
+void PassSigtermToKeeper();
+
 }  // namespace troupe

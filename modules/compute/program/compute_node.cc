@@ -6,6 +6,7 @@
 #include "troupe/compute/bags/bag_service.h"
 #include "troupe/compute/blobs/blob_service.h"
 #include "troupe/compute/node/compute_loop.h"
+#include "troupe/compute/node/keeper_notice.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/compute/teams/team_service.h"
 #include "troupe/rpc/link.h"
@@ -129,6 +130,7 @@ kj::Promise<void> ComputeNode::OnBulkStream(kj::Own<kj::AsyncIoStream> stream, s
 }
 
 kj::Promise<void> ComputeNode::Drain() {
+  PassSigtermToKeeper();
   if (services_ == nullptr) return kj::READY_NOW;
   return services_->ref(*thread_)
       .Call(std::make_shared<HostInbox>(machine_.control()),
@@ -162,6 +164,7 @@ absl::Status Compute::Configure(const Settings& settings, ProgramSetup&) {
 }
 
 std::unique_ptr<NodeExtension> Compute::Extend(NodeSelf& node) const {
+  PassSigtermToKeeper();
   if (!HostsJobs(node.registry())) return nullptr;
   return std::make_unique<ComputeNode>(
       node.machine(), functions_,

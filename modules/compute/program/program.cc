@@ -1,12 +1,10 @@
 #include "troupe/compute/program.h"
 
 #include <algorithm>
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,20 +40,6 @@ bool JoinsOtherNodes(const std::vector<char*>& arguments) {
   return std::getenv("TROUPE_JOIN") != nullptr ||
          std::ranges::any_of(arguments,
                              [](std::string_view word) { return word.starts_with("--join"); });
-}
-
-void PassSigtermToKeeper() {
-  const char* const variable = std::getenv(kKeeperPidVariable);
-  const pid_t keeper = variable == nullptr ? 0 : std::atoi(variable);
-  if (keeper <= 0) return;
-  ::unsetenv(kKeeperPidVariable);
-  sigset_t signals;
-  ::sigemptyset(&signals);
-  ::sigaddset(&signals, SIGTERM);
-  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // The node's threads inherit this.
-  std::thread([signals, keeper] {
-    for (int signal; ::sigwait(&signals, &signal) == 0;) ::kill(keeper, kNoticeSignal);
-  }).detach();
 }
 
 void PrintLaunchHint(std::ostream& out, const char* program) {
@@ -108,7 +92,7 @@ int Program::Run(int argc, char** argv) {
   }
   std::vector<char*> arguments(argv, argv + argc);
   if (const auto code = RunOnlyTasks(arguments, *functions_)) return *code;
-  PassSigtermToKeeper();
+  FindKeeper();
   const bool needs_hint = argc > 0 && !functions_->teams.empty() && !JoinsOtherNodes(arguments);
   if (needs_hint && argc == 1) PrintLaunchHint(std::cerr, argv[0]);
   const int code = Main(static_cast<int>(arguments.size()), arguments.data(), registry_).Run();

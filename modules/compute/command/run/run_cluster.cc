@@ -159,7 +159,9 @@ void RunCluster::OnNotice(size_t index) {
 
 void RunCluster::OnNodeEnded(size_t index, int status) {
   const Node& node = nodes_[index];
-  if (node.has_notice && status == 0) return OnDeath(index, "has left", Cause::kKilled);
+  if ((node.has_notice || node.joined) && formed_ && status == 0) {
+    return OnDeath(index, "has left", Cause::kKilled);
+  }
   std::string what = absl::StrCat("(pid ", node.pid, ") died: it ", HowItEnded(status));
   // Once a node listens, it handles SIGTERM and SIGINT by exiting with code 0. So this exit code
   // also counts as a kill.

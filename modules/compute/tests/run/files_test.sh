@@ -74,18 +74,23 @@ starts_from_the_beginning_without_a_step() {
   says "begins at step 0"
 }
 
-# The program saves only when it is asked to.
+nodes() { echo "$(pid_of n1) $(pid_of n2) $(pid_of n3)"; }
+
+# The program saves only when it is asked to. Its step is so long that nodes would have the time to
+# drain, after which none would take a checkpoint.
 uses_the_notice_of_an_eviction() {
   local whom
-  for whom in "pid_of n2" "echo \$launcher" "family \$launcher"; do
+  for whom in "pid_of n2" "echo \$launcher" nodes "family \$launcher"; do
     prepare
     touch rarely
     start --save-dir steps
-    await test -e at.10
+    await test -e at.150
     # shellcheck disable=SC2046
     kill -TERM $(eval "$whom")
+    await grep -q "n2 has got SIGTERM, and leaves\|SIGTERM: the team stops" "$err"
+    sleep 0.5
     rm hold
-    if [[ $whom == *launcher ]]; then
+    if [[ $whom != *n2 ]]; then
       exits 143
       says "the team has stopped after step [1-9]"
       start --save-dir steps --resume
