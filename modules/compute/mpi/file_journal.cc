@@ -143,6 +143,21 @@ std::optional<int64_t> FileJournal::FirstLength(const std::string& name) const {
   return length;
 }
 
+std::optional<std::filesystem::path> FileJournal::OtherJournalWith(const std::string& name) const {
+  std::error_code unreadable;
+  if (!others_) {
+    others_.emplace();
+    for (const auto& entry : std::filesystem::directory_iterator(root_.parent_path(), unreadable)) {
+      if (entry.path() != root_ && entry.path().filename().string().starts_with(kJournalPrefix))
+        others_->push_back(entry);
+    }
+  }
+  for (const auto& other : *others_) {
+    if (std::filesystem::exists(other / "first" / name, unreadable)) return other;
+  }
+  return std::nullopt;
+}
+
 void FileJournal::SetFirstLength(const std::string& name, int64_t length) const {
   const auto draft = epoch_ / "draft", path = root_ / "first" / name;
   const OwnFd file(::open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));

@@ -18,6 +18,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "troupe/compute/ranks/node_channel.h"
 
@@ -42,6 +43,8 @@ class FileJournal {
   static constexpr int64_t kAbsent = -1;  // In place of a length.
   std::optional<int64_t> FirstLength(const std::string& name) const;
   void SetFirstLength(const std::string& name, int64_t length) const;
+  // Returns the journal of another run that has named this file and has not finished, if any.
+  std::optional<std::filesystem::path> OtherJournalWith(const std::string& name) const;
 
  private:
   OwnFd Lock() const;
@@ -49,6 +52,7 @@ class FileJournal {
 
   const std::filesystem::path root_;
   const std::filesystem::path epoch_;
+  mutable std::optional<std::vector<std::filesystem::path>> others_;  // Listed at the first need.
 };
 
 }  // namespace troupe::mpi

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <cstdio>
 #include <cstring>
 
 #include "troupe/compute/mpi/hidden_buffers.h"
@@ -145,6 +146,14 @@ void OutputFiles::SetBackToFirst(const Path& path, std::optional<int> open_flags
       throw RankError(absl::StrCat(
           "it has appended to ", path.string(),
           " before it named the file, so a restart could append the same again: name it first"));
+    }
+    if (const auto other = !has_made && file.length() > 0
+                               ? journal.OtherJournalWith(path.filename())
+                               : std::nullopt) {
+      std::fprintf(stderr,
+                   "troupe: warning: %s may have output of a run that has not finished, and is not "
+                   "set back; to start afresh, remove it and %s\n",
+                   path.c_str(), other->c_str());
     }
     return journal.SetFirstLength(path.filename(), has_made ? kAbsent : file.length());
   }

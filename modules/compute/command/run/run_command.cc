@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "certs_command.h"
 #include "operator_command.h"
+#include "run_finished_mark.h"
 #include "run_program.h"
 #include "run_team.h"
 #include "troupe/compute/teams/save_dir.h"
@@ -120,6 +121,10 @@ TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int
           .exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
           .wait(machine->wait_scope());
   const bool has_ended = end.state == State::kFinished || end.state == State::kFailed;
+  if (end.state == State::kFinished && end.exit_code == 0 && !options.team.save_dir.empty()) {
+    const FinishedMark mark(options.team);
+    if (!mark.Write()) console.Say("cannot write " + mark.path() + ", so --resume would run again");
+  }
   // A run that can be resumed needs its journals.
   if (options.team.save_dir.empty() || (has_ended && end.exit_code == 0)) cluster.Tidy();
   if (signal != 0 || !cluster.has_notice()) return end;
@@ -191,6 +196,15 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   UseAllFileDescriptors();
   std::signal(SIGCHLD, SIG_DFL);  // If it is ignored, the exit codes of children are lost.
   Console console;
+  if (!options->team.save_dir.empty()) {
+    const FinishedMark mark(options->team);
+    if (options->team.resume && mark.Exists()) {
+      console.Say("this run has already finished; to run it again, leave out --resume, or remove " +
+                  mark.path());
+      return 0;
+    }
+    mark.Remove();
+  }
   int signal = 0;
   const TeamStatus end = Launch(*options, *std::move(plan), console, signal);
   if (signal == 0) return Conclude(end, console);

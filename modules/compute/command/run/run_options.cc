@@ -59,7 +59,8 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
             });
   flags.Switch("resume", team.resume,
                "Goes on from the newest step in --save-dir, if there is one. The executable, its "
-               "arguments and the number of ranks must be the same. Input files are not checked.");
+               "arguments and the number of ranks must be the same. Input files are not checked. "
+               "If that run has finished, does nothing.");
   flags.Switch(
       "restart-anyway", team.restart_without_checkpoints,
       "After a death, also starts a program without checkpoints again, from the beginning. It then "

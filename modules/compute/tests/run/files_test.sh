@@ -100,6 +100,30 @@ uses_the_notice_of_an_eviction() {
   done
 }
 
+a_finished_run_is_not_resumed() {
+  prepare
+  start --save-dir steps --resume
+  finish
+  start --save-dir steps --resume
+  finish
+  says "has already finished"
+  run 0 -n 2 --save-dir steps --resume echo another
+  prints $'another\nanother'
+  run 0 -n 2 --save-dir steps echo another
+  prints $'another\nanother'
+}
+
+warns_of_the_output_of_an_abandoned_run() {
+  prepare
+  start --save-dir steps
+  await test -e at.10
+  kill -INT "$launcher"
+  exits 130
+  rm -r steps files/raw.*
+  run 0 -n 2 "$program"
+  says "files/shared may have output of a run that has not finished"
+}
+
 a_rank_that_wakes_up_late_writes_nothing() {
   prepare
   start

@@ -30,6 +30,7 @@ finish_job() {
   says "^exit code 0"
   says "rank 0 begins at step [45]0"
   prints "$expected"
+  rm steps/troupe-finished
 }
 
 hostname head
