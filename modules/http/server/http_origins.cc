@@ -38,6 +38,9 @@ bool HasOrigin(const std::vector<std::string>& allowed, const std::string& origi
 }
 
 void LetScriptRead(const HttpRequest& request, HttpReply& reply) {
+  // No real origin is longer. A proxy takes an answer with a large head for a failure of the node.
+  constexpr size_t kOriginBytesMax = 300;
+  if (request.origin.size() > kOriginBytesMax) return;
   absl::StrAppend(&reply.headers, "Access-Control-Allow-Origin: ", request.origin,
                   "\r\nAccess-Control-Expose-Headers: Retry-After\r\n");
   if (request.method != kj::HttpMethod::OPTIONS) return;

@@ -114,9 +114,10 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
 Payload PresencePart::Join(const Report& report) {
   if (map().version < report.map_version || !map().IsAlive(report.boot))
     return AnswerOf(wire::SeatAnswer::AGAIN);
-  // OnJoin() has no caller who could pay for the actor or topic that it may create.
+  // OnJoin() has no caller who could pay for the actor or topic that it may create. Their objects
+  // and messages take far more memory than their rows, and stay for minutes.
   if (Book().head().guests == 0 && actor_.kept.state->empty())
-    ChargeStorageQuota(actor_.self, MetadataOfUser(report.user), kNewActorBytes);
+    ChargeStorageQuota(actor_.self, MetadataOfUser(report.user), 8 * kNewActorBytes);
   const Guest::Taken taken = BookNow().Take(report);
   minded_ = nullptr;  // The node may be new.
   const Guest guest = Book().Find(report.user);

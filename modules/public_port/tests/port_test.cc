@@ -202,6 +202,12 @@ TEST_P(PublicPortTest, BehindAProxyEachClientCountsForItself) {
   EXPECT_TRUE(first.ended);
 }
 
+TEST_P(PublicPortTest, NoRequestGetsAnAnswerWhoseHeadIsTooLargeForAProxy) {
+  Start({"a"});
+  const std::string origin = "Origin: https://" + std::string(5000, 'a') + ".example\r\n";
+  EXPECT_LT(Ask(Get("/identity", origin)).find("\r\n\r\n"), 2000u);
+}
+
 TEST_P(PublicPortTest, AProxyGetsAnAnswerToTheRequestOfAnEvictedConnection) {
   options_.limits = {.address_connections = 1};
   options_.proxies = {"10.0.0.0/8"};

@@ -92,6 +92,8 @@ std::optional<HttpReply> PublicPages::Show(const HttpRequest& request) const {
     // The page's relative links need the slash. The new address is relative, too, so it holds
     // behind a proxy that adds a prefix.
     const kj::String folder = kj::encodeUriComponent(kj::StringPtr(request.path.back().c_str()));
+    // A proxy takes an answer with a large head for a failure of the node.
+    if (request.query_text.size() > 2000) return Problem(414, "expected a shorter query");
     const std::string query = request.query_text.empty() ? "" : "?" + request.query_text;
     return HttpReply{.status = 302,
                      .content_type = "text/plain",

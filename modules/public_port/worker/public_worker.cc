@@ -79,7 +79,12 @@ PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
 }
 
 std::optional<Refusal> PublicWorker::TakeOfRules(const KnownUser& user, const Wish& wish) {
-  const std::vector<const Rule::Limit*> of_rules = users.LimitsOn(user, wish);
+  // A join keeps an actor in memory for minutes, which the rate of requests does not allow for. The
+  // count is enough for all presences of a socket that has reconnected.
+  static const auto& joins = *new Rule::Limit{
+      .count = 256, .period = absl::Minutes(4), .rule = "join, without a limit of its own"};
+  std::vector<const Rule::Limit*> of_rules = users.LimitsOn(user, wish);
+  if (of_rules.empty() && wish.verb == Verb::kJoin) of_rules.push_back(&joins);
   if (of_rules.empty()) return std::nullopt;
   return limits.TakeOfRules(self.Now(), Owner(user.name, user.address), user.address, of_rules);
 }

@@ -136,6 +136,39 @@ TEST_P(SocketTalkTest, ATabTooManyIsToldWhyItCannotJoin) {
   }
 }
 
+TEST_P(SocketTalkTest, AUserCannotJoinEverNewActors) {
+  options_.users.allow.push_back("join Stall/*");
+  Start();
+  auto ann = Login("ann");
+  std::string answer;
+  int joined = 0;
+  for (; joined < 1000; ++joined) {
+    answer = ann.Ask("{'type':'join','id':1,'path':'/actors/Stall/x", joined, "'}");
+    if (answer.find("'result'") == answer.npos) break;
+    ann.Say("{'type':'leave','id':1}");
+  }
+  EXPECT_THAT(answer, HasSubstr("'status':429"));
+  EXPECT_GE(joined, 256);
+}
+
+TEST_P(SocketTalkTest, LargeReadsFarBeyondTheRateAreRefusedInsteadOfWritten) {
+  options_.users.allow.push_back("Stall.big/*");
+  options_.limits.user_rate = 20;
+  Start();
+  auto ann = Login("ann");
+  std::string calls;
+  for (int id = 1; id <= 20; ++id) {
+    calls += ClientFrame(
+        0x81, absl::StrCat(R"({"type":"call","id":)", id,
+                           R"(,"path":"/actors/Stall/x/big","params":{"bytes":200000}})"));
+  }
+  ann.tcp.Send(calls);
+  EXPECT_THAT(ann.Hear().substr(0, 20), HasSubstr("'result'"));
+  int refused = 0;
+  for (int id = 2; id <= 20; ++id) refused += ann.Hear().find("'status':429") != std::string::npos;
+  EXPECT_GE(refused, 10);
+}
+
 TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
   Start();
   auto ann = Login("ann");
