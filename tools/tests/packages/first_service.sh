@@ -10,7 +10,8 @@ step() {
   local name=$1 start=$EPOCHREALTIME
   shift
   "$@" >step.log 2>&1 </dev/null || { cat step.log; echo "failed: $name: $*"; exit 1; }
-  echo "$(((${EPOCHREALTIME/./} - ${start/./}) / 100000))" | sed -E "s/(.)\$/.\1 s  $name/; s/^\./0./"
+  local tenths=$(((${EPOCHREALTIME/./} - ${start/./}) / 100000))
+  echo "$((tenths / 10)).$((tenths % 10)) s  $name"
 }
 adds_up_to() { troupe call Counter/visits add '{"by": 5}' | grep "\"value\": *$1}"; }
 
