@@ -38,6 +38,12 @@ async function shows(page, selector, expected, limit = 30_000) {
   assert.deepEqual(await texts(page, selector), expected);
 }
 
+async function fillIn(page, name, password = `secret of ${name}`) {
+  await page.getByLabel("Name").fill(name);
+  await page.getByLabel("Password").fill(password);
+  await page.getByText("Sign in").click();
+}
+
 async function say(page, text) {
   await page.getByLabel("Message").fill(text);
   await page.getByLabel("Message").press("Enter");
@@ -62,14 +68,12 @@ test("the chat", { timeout: 300_000 }, async (t) => {
   t.after(() => browser.close());
   const problems = [];
 
-  async function signIn(name, { password = `secret of ${name}`, only, width = 900 } = {}) {
+  async function signIn(name, { password, only, width = 900 } = {}) {
     const page = await browser.newPage({ viewport: { width, height: 560 } });
     page.on("pageerror", (error) => problems.push(error.message));
     if (only) await page.route("**/nodes.txt", (route) => route.fulfill({ body: only }));
     await page.goto(nodes.publicUrls[0]);
-    await page.getByLabel("Name").fill(name);
-    await page.getByLabel("Password").fill(password);
-    await page.getByText("Sign in").click();
+    await fillIn(page, name, password);
     return page;
   }
   async function nodeOf(page) {
@@ -139,9 +143,14 @@ test("the chat", { timeout: 300_000 }, async (t) => {
     await shows(ann, "#users li", ["ann"], grace / 2);
   });
 
-  await t.test("signs out", async () => {
+  await t.test("signs out and in, even if the node that has served the page is gone", async () => {
+    await ann.route("**/*", (route) => route.abort());
     await ann.getByText("Sign out").click();
     await ann.getByLabel("Password").waitFor();
+    await shows(ann, "#posts li", []);
+    await fillIn(ann, "dora");
+    await shows(ann, "#users li", ["dora"]);
+    await shows(ann, "#error", [""]);
   });
   assert.deepEqual(problems, []);
 });

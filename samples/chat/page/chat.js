@@ -8,18 +8,29 @@ const showError = (error) => ($("#error").textContent = wordsOf(error));
 const currentRoom = () => location.hash.slice(1) || "lobby";
 const postTimeout = 300_000; // A post waits so long for the network. No call may take longer.
 
-const client = new SocketClient(nodes, {
-  token: sessionStorage.token, // Without one, the rules allow only to sign in.
-  onState(state, error) {
-    const at = `${client.user} at ${client.node}`;
-    $("#status").textContent = state === "open" && client.user ? at : "";
-    $("#offline").hidden = state !== "connecting";
-    if (state !== "closed") return;
-    if (error && error.status !== 401) return showError(error);
-    sessionStorage.clear(); // The user has signed out, or the token has expired.
-    location.reload();
-  },
-});
+let client = connect();
+
+function connect() {
+  return new SocketClient(nodes, {
+    token: sessionStorage.token, // Without one, the rules allow only to sign in.
+    onState(state, error) {
+      const at = `${client.user} at ${client.node}`;
+      $("#status").textContent = state === "open" && client.user ? at : "";
+      $("#offline").hidden = state !== "connecting";
+      if (state !== "closed") return;
+      if (error && error.status !== 401) return showError(error);
+      signOut(); // The user has asked for that, or the token has expired.
+    },
+  });
+}
+
+// Does not reload the page, because the node that has served it may have died since.
+function signOut() {
+  sessionStorage.clear();
+  for (const list of ["#posts", "#waiting", "#users"]) $(list).replaceChildren();
+  client = connect();
+  showPage("login");
+}
 
 // append() takes strings as text, never as HTML, so nobody can post a script.
 function element(tag, ...children) {
@@ -112,9 +123,10 @@ async function visit(room, left) {
 
 async function chat() {
   showPage("chat");
-  while (client.state !== "closed") {
+  const own = client;
+  while (own.state !== "closed") {
     const left = new Promise((resolve) => (window.onhashchange = resolve));
-    await visit(currentRoom(), left).catch(showError);
+    await visit(currentRoom(), left).catch((error) => own === client && showError(error));
     await left;
   }
 }
