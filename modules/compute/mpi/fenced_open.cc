@@ -4,7 +4,6 @@
 // A rank on a paused virtual machine gets no signal when it continues, and may run before the
 // thread that watches its lock. But a new epoch removes that lock before it replaces a file. So if
 // the lock still exists after the file was opened, the descriptor belongs to the old file.
-#include <dlfcn.h>
 #include <fcntl.h>
 
 #include <cstdarg>
@@ -12,15 +11,10 @@
 #include <cstring>
 
 #include "troupe/compute/mpi/file_journal.h"
+#include "troupe/compute/ranks/original_function.h"
 
 namespace troupe::mpi {
 namespace {
-
-// If the C library comes first in the search order, only this library's own calls arrive here.
-void* FunctionOfLibc(const char* name) {
-  void* const next = ::dlsym(RTLD_NEXT, name);
-  return next != nullptr ? next : ::dlsym(RTLD_DEFAULT, name);
-}
 
 // The first look keeps a rank that is fenced already from creating or truncating the file.
 auto OpenUnlessFenced(bool writes, const auto& open) {
@@ -33,26 +27,24 @@ auto OpenUnlessFenced(bool writes, const auto& open) {
 }  // namespace
 
 // The functions get their names from the assembler, because the headers define some of them inline.
-#define TROUPE_FENCE_OPEN(name)                                                      \
-  int Fenced_##name(const char* path, int flags, ...) __asm__(#name);                \
-  int Fenced_##name(const char* path, int flags, ...) {                              \
-    static const auto original =                                                     \
-        reinterpret_cast<int (*)(const char*, int, ...)>(FunctionOfLibc(#name));     \
-    std::va_list rest;                                                               \
-    va_start(rest, flags);                                                           \
-    const bool creates = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE; \
-    const mode_t mode = creates ? va_arg(rest, mode_t) : 0;                          \
-    va_end(rest);                                                                    \
-    return OpenUnlessFenced((flags & O_ACCMODE) != O_RDONLY,                         \
-                            [&] { return original(path, flags, mode); });            \
+#define TROUPE_FENCE_OPEN(name)                                                       \
+  int Fenced_##name(const char* path, int flags, ...) __asm__(#name);                 \
+  int Fenced_##name(const char* path, int flags, ...) {                               \
+    static const auto original = OriginalFunction<int(const char*, int, ...)>(#name); \
+    std::va_list rest;                                                                \
+    va_start(rest, flags);                                                            \
+    const bool creates = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;  \
+    const mode_t mode = creates ? va_arg(rest, mode_t) : 0;                           \
+    va_end(rest);                                                                     \
+    return OpenUnlessFenced((flags & O_ACCMODE) != O_RDONLY,                          \
+                            [&] { return original(path, flags, mode); });             \
   }
-#define TROUPE_FENCE_FOPEN(name)                                                           \
-  std::FILE* Fenced_##name(const char* path, const char* mode) __asm__(#name);             \
-  std::FILE* Fenced_##name(const char* path, const char* mode) {                           \
-    static const auto original =                                                           \
-        reinterpret_cast<std::FILE* (*)(const char*, const char*)>(FunctionOfLibc(#name)); \
-    return OpenUnlessFenced(std::strpbrk(mode, "wa+") != nullptr,                          \
-                            [&] { return original(path, mode); });                         \
+#define TROUPE_FENCE_FOPEN(name)                                                                \
+  std::FILE* Fenced_##name(const char* path, const char* mode) __asm__(#name);                  \
+  std::FILE* Fenced_##name(const char* path, const char* mode) {                                \
+    static const auto original = OriginalFunction<std::FILE*(const char*, const char*)>(#name); \
+    return OpenUnlessFenced(std::strpbrk(mode, "wa+") != nullptr,                               \
+                            [&] { return original(path, mode); });                              \
   }
 TROUPE_FENCE_OPEN(open)
 TROUPE_FENCE_OPEN(open64)

@@ -1,10 +1,10 @@
 #include "troupe/compute/ranks/file_streams.h"
 
-#include <dlfcn.h>
-
 #include <fstream>
 #include <mutex>
 #include <set>
+
+#include "troupe/compute/ranks/original_function.h"
 
 namespace troupe {
 namespace {
@@ -26,14 +26,6 @@ struct StreamFiles {
   std::set<StreamFile*> all;
 };
 
-// If libstdc++ comes first in the search order, only this library's own calls arrive here.
-template <typename... Arguments>
-auto Original(const char* name) {
-  void* const next = ::dlsym(RTLD_NEXT, name);
-  return reinterpret_cast<void (*)(Arguments...)>(next != nullptr ? next
-                                                                  : ::dlsym(RTLD_DEFAULT, name));
-}
-
 }  // namespace
 
 // These are the names of std::__basic_file<char>'s constructor and destructor, and of the move
@@ -50,14 +42,14 @@ auto Original(const char* name) {
     std::filebuf* to, std::filebuf* from) __asm__(TROUPE_BUFFER_MOVE);
 
 void ConstructFile(StreamFile* file, void* lock) {
-  static const auto original = Original<StreamFile*, void*>(TROUPE_FILE_CONSTRUCTOR);
+  static const auto original = OriginalFunction<void(StreamFile*, void*)>(TROUPE_FILE_CONSTRUCTOR);
   original(file, lock);
   const std::lock_guard guard(StreamFiles::Get().mutex);
   StreamFiles::Get().all.insert(file);
 }
 
 void DestroyFile(StreamFile* file) {
-  static const auto original = Original<StreamFile*>(TROUPE_FILE_DESTRUCTOR);
+  static const auto original = OriginalFunction<void(StreamFile*)>(TROUPE_FILE_DESTRUCTOR);
   {
     const std::lock_guard guard(StreamFiles::Get().mutex);
     StreamFiles::Get().all.erase(file);
@@ -66,7 +58,8 @@ void DestroyFile(StreamFile* file) {
 }
 
 void MoveBuffer(std::filebuf* to, std::filebuf* from) {
-  static const auto original = Original<std::filebuf*, std::filebuf*>(TROUPE_BUFFER_MOVE);
+  static const auto original =
+      OriginalFunction<void(std::filebuf*, std::filebuf*)>(TROUPE_BUFFER_MOVE);
   original(to, from);
   const std::lock_guard guard(StreamFiles::Get().mutex);
   auto& all = StreamFiles::Get().all;
