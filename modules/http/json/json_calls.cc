@@ -86,14 +86,21 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
 kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::Method& method,
                                          const ActorId& actor, Payload params,
                                          SendOptions options) {
-  const SharedMap map = map_();
-  if (!options.deadline) options.deadline = method.deadline;
-  return origin_->Call(actor, method.interface_id, method.id, std::move(params), options)
-      .then([this, schema = std::move(schema), map, &method](Payload&& payload) {
-        IncomingMessage results(std::move(payload), Share(origin_));
-        return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
-                      *map);
+  return Send(method, actor, std::move(params), std::move(options))
+      .then([this, schema = std::move(schema), &method](Payload&& results) {
+        return ResultsOf(method, std::move(results));
       });
+}
+
+kj::Promise<Payload> JsonCalls::Send(const TypeSchema::Method& method, const ActorId& actor,
+                                     Payload params, SendOptions options) {
+  if (!options.deadline) options.deadline = method.deadline;
+  return origin_->Call(actor, method.interface_id, method.id, std::move(params), options);
+}
+
+std::string JsonCalls::ResultsOf(const TypeSchema::Method& method, Payload results) {
+  IncomingMessage message(std::move(results), Share(origin_));
+  return ToJson(message.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()), *map_());
 }
 
 std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Method& method,

@@ -49,6 +49,10 @@ class JsonCalls {
   // Calls a method, and resolves to its results as a JSON object. Rejects as any call does.
   kj::Promise<std::string> Call(SharedSchema schema, const TypeSchema::Method& method,
                                 const ActorId& actor, Payload params, SendOptions options);
+  // The two halves of Call(), for whoever wants to see the size of the results in between.
+  kj::Promise<Payload> Send(const TypeSchema::Method& method, const ActorId& actor, Payload params,
+                            SendOptions options);
+  std::string ResultsOf(const TypeSchema::Method& method, Payload results);
 
   struct Declared {
     std::string name;

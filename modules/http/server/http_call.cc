@@ -162,17 +162,21 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
   return std::nullopt;
 }
 
-kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& pages) {
-  const absl::Time started = host.clock().Now();
+kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& pages,
+                                      Answer answer) {
   const absl::Duration limit =
       options.deadline.value_or(method->deadline.value_or(kDeadlineDefault));
-  auto reply =
-      calls.Call(schema, *method, actor, std::move(params), std::move(options))
-          .then([](std::string&& results) { return HttpReply{.body = std::move(results)}; },
-                [&host, &calls, schema = schema, method = method,
-                 late = started + limit * 0.9](kj::Exception&& e) {
-                  return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
-                });
+  auto succeed = [&calls, method = method, answer = std::move(answer)](Payload&& results) {
+    if (answer) return answer(std::move(results));
+    return HttpReply{.body = calls.ResultsOf(*method, std::move(results))};
+  };
+  auto fail = [&host, &calls, schema = schema, method = method,
+               late = host.clock().Now() + limit * 0.9](kj::Exception&& e) {
+    return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
+  };
+  auto reply = calls.Send(*method, actor, std::move(params), std::move(options))
+                   .then(kj::mv(succeed))
+                   .catch_(kj::mv(fail));
   if (!IsDown(pages)) return reply;
   return reply.exclusiveJoin(SendElsewhere(host, pages));
 }

@@ -31,8 +31,11 @@ struct HttpCall {
   // Sets the members after `schema`, or returns what is wrong with the request.
   std::optional<HttpReply> Read(JsonCalls& calls, const HttpRequest& request,
                                 const std::string& body, const Identify& identify);
-  // The arguments must outlive the promise, but this object need not.
-  kj::Promise<HttpReply> Send(Host& host, JsonCalls& calls, NodePages& pages);
+  // Makes the call, and answers with its results in JSON, or with what `answer` makes of them. The
+  // references must outlive the promise, but this object need not.
+  using Answer = std::function<HttpReply(Payload results)>;
+  kj::Promise<HttpReply> Send(Host& host, JsonCalls& calls, NodePages& pages,
+                              Answer answer = nullptr);
   // Returns how much larger `params` are than the text from which they were read.
   size_t BytesBeyond(const std::string& body) const {
     return params.size_bytes() > body.size() ? params.size_bytes() - body.size() : 0;

@@ -14,6 +14,9 @@ namespace {
 constexpr size_t kBufferStepBytes = 4 << 10;
 // An owner whom this node holds back hardly gets so far over its rate.
 constexpr absl::Duration kFanOutDebtMax = absl::Seconds(10);
+// Results of this size are dropped if their owner is this far over its rate.
+constexpr size_t kLargeResultsBytes = 64 << 10;
+constexpr absl::Duration kDebtOfReadsMax = absl::Seconds(5);
 
 Refusal OverLimit(PublicReason limit, const Owner& owner, size_t most, const char* of_what,
                   absl::Duration wait = absl::Seconds(1)) {
@@ -183,14 +186,17 @@ Rate PublicLimits::RateOf(const Owner& owner) const {
   return Rate::PerSecond(owner.is_user() ? options_.user_rate : options_.address_rate);
 }
 
+Refusal PublicLimits::OverRate(const Owner& owner, absl::Duration wait) const {
+  return OverLimit(owner.is_user() ? PublicReason::kUserRate : PublicReason::kAddressRate, owner,
+                   owner.is_user() ? options_.user_rate : options_.address_rate,
+                   "requests per second", wait);
+}
+
 std::optional<Refusal> PublicLimits::Take(absl::Time now, const Owner& owner, size_t cost) {
   const Rate rate = RateOf(owner);
   const std::lock_guard lock(mutex_);
-  if (const auto wait = requests_.Wait(now, owner.text(), rate); wait > absl::ZeroDuration()) {
-    return OverLimit(owner.is_user() ? PublicReason::kUserRate : PublicReason::kAddressRate, owner,
-                     owner.is_user() ? options_.user_rate : options_.address_rate,
-                     "requests per second", wait);
-  }
+  if (const auto wait = requests_.Wait(now, owner.text(), rate); wait > absl::ZeroDuration())
+    return OverRate(owner, wait);
   requests_.Charge(now, owner.text(), rate, cost);
   ++figures_.requests;
   return std::nullopt;
@@ -201,6 +207,16 @@ void PublicLimits::ChargeBytes(absl::Time now, const Owner& owner, size_t bytes)
   if (cost == 0) return;
   const std::lock_guard lock(mutex_);
   requests_.Charge(now, owner.text(), RateOf(owner), cost);
+}
+
+std::optional<Refusal> PublicLimits::WhyDropResults(absl::Time now, const Owner& owner,
+                                                    size_t bytes) {
+  if (bytes < kLargeResultsBytes) return std::nullopt;
+  const Rate rate = RateOf(owner);
+  const std::lock_guard lock(mutex_);
+  if (requests_.Wait(now, owner.text(), rate) < kDebtOfReadsMax) return std::nullopt;
+  requests_.Charge(now, owner.text(), rate, CostOf(bytes) - 1);
+  return OverRate(owner, requests_.Wait(now, owner.text(), rate));
 }
 
 std::optional<Refusal> PublicLimits::TakeOfRules(absl::Time now, const Owner& owner,

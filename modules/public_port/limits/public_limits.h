@@ -103,6 +103,11 @@ class PublicLimits {
   std::optional<Refusal> Take(absl::Time now, const Owner& owner, size_t cost = 1);
   // Charges the size of a body or an answer, after Take() has charged its request.
   void ChargeBytes(absl::Time now, const Owner& owner, size_t bytes);
+  // Decides about the results of a read when they arrive. Their size is known only then, when the
+  // owner may have hundreds on their way, and writing them all as JSON would block the worker. A
+  // read has left no trace, so large results are dropped if their owner is far over its rate. The
+  // owner pays for them all the same, because the actor has done the work.
+  std::optional<Refusal> WhyDropResults(absl::Time now, const Owner& owner, size_t bytes);
 
   // Charges a request to the limits that rules set for it, unless one of them is used up.
   std::optional<Refusal> TakeOfRules(absl::Time now, const Owner& owner, const std::string& address,
@@ -126,6 +131,7 @@ class PublicLimits {
 
  private:
   friend class Seat;
+  Refusal OverRate(const Owner& owner, absl::Duration wait) const;
   // The mutex must be locked for these two.
   std::optional<Refusal> TakeConnection(absl::Time now, const std::string& address);
   void LimitConnectionsOf(const Owner& owner);

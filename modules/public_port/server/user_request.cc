@@ -47,6 +47,20 @@ kj::Promise<std::string> NextInTurn(PublicWorker& worker, EndingEvents& events,
   return worker.host.timer().afterDelay(ToKj(wait)).then(kj::mv(next));
 }
 
+// Returns how to answer with the results of a call. That may happen after its request has ended.
+HttpCall::Answer ChargedAnswer(PublicWorker& worker, const Owner& owner, const std::string& address,
+                               const TypeSchema::Method& method) {
+  return [&worker, owner, address, &method](Payload results) {
+    const absl::Time now = worker.self.Now();
+    const size_t droppable = method.read_only ? results.size_bytes() : 0;
+    if (auto why = worker.limits.WhyDropResults(now, owner, droppable))
+      return worker.refusals.Refuse(*why, {owner.user(), address});
+    HttpReply reply{.body = worker.calls.ResultsOf(method, std::move(results))};
+    worker.limits.ChargeBytes(now, owner, reply.body.size());
+    return reply;
+  };
+}
+
 }  // namespace
 
 size_t CostOfHead(const HttpRequest& request) {
@@ -104,7 +118,8 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   auto answered = http_.WithBody(
       [this, schema](std::string body) { return Send(schema, std::move(body)).AsPromise(); });
   HttpReply reply = co_await answered;
-  worker_.limits.ChargeBytes(worker_.self.Now(), owner_, reply.body.size());
+  if (reply.status != 200)  // Results are paid for when they arrive, but errors have values, too.
+    worker_.limits.ChargeBytes(worker_.self.Now(), owner_, reply.body.size());
   co_return reply;
 }
 
@@ -126,8 +141,10 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   // A client may hold its body back until its user is banned.
   if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
-  auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
-                                        : worker_.topics.Publish(request_, std::move(call));
+  auto sent = wish_.verb == Verb::kCall
+                  ? call.Send(worker_.host, worker_.calls, worker_.node,
+                              ChargedAnswer(worker_, owner_, address_, *call.method))
+                  : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is evicted, so it goes on counting.
   auto shared = sent.fork();
   worker_.open_calls.add(shared.addBranch()

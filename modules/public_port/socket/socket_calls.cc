@@ -18,9 +18,6 @@ namespace {
 constexpr absl::Duration kHeldCallWaits = absl::Seconds(20);
 // The socket is not read meanwhile, so this must stay below the 15 s that a pong may be late.
 constexpr absl::Duration kRetryWaitsForRule = absl::Seconds(12);
-// A large result of a read is dropped if its owner is already this far over its rate.
-constexpr size_t kLargeResultBytes = 64 << 10;
-constexpr absl::Duration kDebtOfReadsMax = absl::Seconds(5);
 
 // Nobody can choose a session that gives the sender of another user or actor.
 Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
@@ -184,16 +181,13 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
   if (limit <= absl::ZeroDuration()) return self_.Refuse(message, self_.ByRules(HeldTooLong()));
   auto answer = [this, &worker = worker_, owner = self_.owner, &line = *line_, &method,
                  id = message.id, type = message.type](Payload&& results) {
-    // The size of a result is known only now, when hundreds may be on their way. Writing them all
-    // as JSON would block the worker, and a read has left no trace, so it may still be refused.
     const absl::Time arrived = worker.self.Now();
     const size_t size = results.size_bytes();
-    std::optional<Refusal> why;
-    if (method.read_only && size >= kLargeResultBytes) why = worker.limits.Take(arrived, owner, 0);
-    if (!line.closed && (!why || why->wait < kDebtOfReadsMax))
-      return self_.Answer(id, ResultsOf(type, method, std::move(results)));
-    worker.limits.ChargeBytes(arrived, owner, size);  // The actor has done the work all the same.
-    if (!line.closed) self_.Refuse(id, self_.Logged(*why));
+    // The actor has done the work, even if nobody listens any more.
+    if (line.closed) return worker.limits.ChargeBytes(arrived, owner, size);
+    if (auto why = worker.limits.WhyDropResults(arrived, owner, method.read_only ? size : 0))
+      return self_.Refuse(id, self_.Logged(*why));
+    self_.Answer(id, ResultsOf(type, method, std::move(results)));
   };
   auto fail = [this, &line = *line_, &method, id = message.id, retried = message.retried,
                late = now + limit * 0.9](kj::Exception&& e) {
@@ -220,12 +214,10 @@ void SocketCalls::Number(const SocketMessage& message, uint64_t sequence,
 
 std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method& method,
                                    Payload payload) {
+  if (type != SocketRequest::kPublish) return worker_.calls.ResultsOf(method, std::move(payload));
   IncomingMessage results(std::move(payload), worker_.calls.origin());
-  if (type == SocketRequest::kPublish)
-    return absl::StrCat(R"({"number":)",
-                        results.root().getAs<schema::Topic::PublishResults>().getFirst(), "}");
-  return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
-                *worker_.self.map);
+  return absl::StrCat(R"({"number":)",
+                      results.root().getAs<schema::Topic::PublishResults>().getFirst(), "}");
 }
 
 std::shared_ptr<void> SocketCalls::Count(size_t bytes) {

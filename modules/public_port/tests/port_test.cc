@@ -277,6 +277,24 @@ TEST_P(PublicPortTest, AUserWhoReadsNoAnswersLosesItsOwnConnections) {
               HasSubstr("{reason=\"buffers-full\"} 3\n"));
 }
 
+TEST_P(PublicPortTest, LargeReadsFarBeyondTheRateAreRefusedInsteadOfWritten) {
+  options_.limits.user_rate = 20;
+  Start();
+  Connect().Send(Call("eve", "slow", R"({"ms":2000})"));  // All reads are let in while it waits.
+  std::list<PublicPeer> eve;
+  for (int i = 0; i < 15; ++i)
+    eve.emplace_back(Connect()).Send(Call("eve", "big", R"({"bytes":200000})"));
+  int written = 0;
+  for (PublicPeer& peer : eve) {
+    const std::string head = peer.ReadUntil("\r\n\r\n");
+    EXPECT_THAT(head, ::testing::AnyOf(Is(200), Is(429, "Retry-After: ")));
+    written += head.starts_with("HTTP/1.1 200");
+  }
+  EXPECT_GE(written, 1);
+  EXPECT_LE(written, 5);
+  EXPECT_THAT(Ask(Call("ann", "big", R"({"bytes":200000})")).substr(0, 20), Is(200));
+}
+
 TEST_P(PublicPortTest, ARuleLimitsItsRequestsByUserOrByAddress) {
   options_.users.allow.push_back("Stall.add/all limit 2/minute");
   options_.users.anonymous = {"Stall.value/all limit 2/minute per address"};
