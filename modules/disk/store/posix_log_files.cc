@@ -8,6 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
+#include "troupe/disk/store/descriptor_wait.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/thread_name.h"
 #include "troupe/runtime/thread_owner.h"
@@ -26,7 +27,7 @@ absl::Status LogFailure(const char* doing, const std::string& path, int error = 
 }
 
 absl::Status FlushFolder(const std::string& path) {
-  const OwnFd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const OwnFd fd = OpenWaiting(path, O_RDONLY | O_DIRECTORY);
   return fd && ::fsync(fd.get()) == 0 ? absl::OkStatus() : LogFailure("flush", path);
 }
 
@@ -76,8 +77,12 @@ std::string PosixLogFiles::PathOf(uint64_t file) const {
 absl::StatusOr<std::vector<uint64_t>> PosixLogFiles::List() {
   std::vector<uint64_t> files;
   std::error_code error;
-  for (std::filesystem::directory_iterator at(folder_, error), end; !error && at != end;
-       at.increment(error)) {
+  std::filesystem::directory_iterator at, end;
+  WaitingForDescriptors([&] {
+    at = std::filesystem::directory_iterator(folder_, error);
+    return !error;
+  });
+  for (; !error && at != end; at.increment(error)) {
     uint64_t file = 0;
     if (absl::SimpleAtoi(at->path().stem().string(), &file) && at->path() == PathOf(file))
       files.push_back(file);
@@ -88,7 +93,7 @@ absl::StatusOr<std::vector<uint64_t>> PosixLogFiles::List() {
 }
 
 absl::StatusOr<std::string> PosixLogFiles::Read(uint64_t file) {
-  const OwnFd fd(::open(PathOf(file).c_str(), O_RDONLY | O_CLOEXEC));
+  const OwnFd fd = OpenWaiting(PathOf(file), O_RDONLY);
   struct stat info = {};
   if (!fd || ::fstat(fd.get(), &info) != 0) return LogFailure("open", PathOf(file));
   std::string bytes(static_cast<size_t>(info.st_size), '\0');
@@ -102,7 +107,7 @@ absl::StatusOr<std::string> PosixLogFiles::Read(uint64_t file) {
 }
 
 absl::Status PosixLogFiles::Open(uint64_t file, int flags) {
-  OwnFd fd(::open(PathOf(file).c_str(), O_WRONLY | O_CLOEXEC | flags, 0600));
+  OwnFd fd = OpenWaiting(PathOf(file), O_WRONLY | flags);
   struct stat info = {};
   if (!fd || ::fstat(fd.get(), &info) != 0) return LogFailure("open", PathOf(file));
   open_.reset(fd.release());

@@ -24,6 +24,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/disk/store/descriptor_wait.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -68,6 +69,7 @@ class NoLog final : public rocksdb::Logger {
 
 rocksdb::Options MakeOptions(uint64_t memory_bytes, absl::Duration file_age) {
   rocksdb::Options options;
+  options.env = EnvThatWaitsForDescriptors();
   options.paranoid_checks = true;
   // After an I/O error in the background, nobody knows what is on the disk.
   options.max_bgerror_resume_count = 0;
@@ -144,7 +146,7 @@ absl::Status SystemError(const std::string& path, const std::string& doing, int 
 
 // Creates a file with this text. Returns 0 or an errno.
 int WriteFile(const std::string& file, std::string_view text) {
-  OwnFd fd(::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  OwnFd fd = OpenWaiting(file, O_WRONLY | O_CREAT | O_TRUNC);
   if (!fd) return errno;
   const ssize_t n = Retrying([&] { return ::write(fd.get(), text.data(), text.size()); });
   if (n < 0) return errno;
@@ -153,9 +155,18 @@ int WriteFile(const std::string& file, std::string_view text) {
 }
 
 int SyncDirectory(const std::string& directory) {
-  OwnFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  OwnFd fd = OpenWaiting(directory, O_RDONLY | O_DIRECTORY);
   if (!fd) return errno;
   return ::fsync(fd.get()) == 0 ? 0 : errno;
+}
+
+int RemoveTree(const std::string& directory) {
+  std::error_code error;
+  WaitingForDescriptors([&] {
+    std::filesystem::remove_all(directory, error);
+    return (errno = error.value()) == 0;
+  });
+  return error.value();
 }
 
 rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
@@ -256,12 +267,11 @@ absl::Status RecordFiles::Clear() {
   std::unique_lock use(use_);
   // The store vanishes as a whole. Make() removes what a crash leaves of it.
   const std::string unfinished = absl::StrCat(path_, ".tmp");
-  std::error_code error;
-  std::filesystem::remove_all(unfinished, error);
+  RemoveTree(unfinished);
   int failed = ::rename(path_.c_str(), unfinished.c_str()) == 0 || errno == ENOENT ? 0 : errno;
   if (failed == 0) failed = SyncDirectory(std::filesystem::path(path_).parent_path().string());
   if (failed != 0) return SystemError(path_, "remove", failed);
-  std::filesystem::remove_all(unfinished, error);
+  RemoveTree(unfinished);
   use.unlock();
   Close();  // A late scan may have opened the old files again.
   std::lock_guard lock(mutex_);
@@ -392,9 +402,8 @@ absl::StatusOr<bool> RecordFiles::Exists() const {
 // store.
 absl::Status RecordFiles::Make() const {
   const std::string unfinished = absl::StrCat(path_, ".tmp");
-  std::error_code error;
-  std::filesystem::remove_all(unfinished, error);
-  if (error) return SystemError(path_, absl::StrCat("remove ", unfinished), error.value());
+  if (const int error = RemoveTree(unfinished); error != 0)
+    return SystemError(path_, absl::StrCat("remove ", unfinished), error);
   rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
   options.create_if_missing = true;
   OpenedDb db = nullptr;
@@ -410,7 +419,11 @@ absl::Status RecordFiles::Make() const {
 }
 
 absl::Status RecordFiles::CheckFormat() const {
-  std::ifstream file(absl::StrCat(path_, "/", kFormatFile), std::ios::binary);
+  std::ifstream file;
+  WaitingForDescriptors([&] {
+    file.open(absl::StrCat(path_, "/", kFormatFile), std::ios::binary);
+    return file.is_open();
+  });
   if (!file && errno != ENOENT) return SystemError(path_, "open FORMAT", errno);
   std::string format;
   std::getline(file, format);

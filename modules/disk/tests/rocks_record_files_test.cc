@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <spawn.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,11 +13,13 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "rocks_records.h"
+#include "troupe/disk/store/posix_log_files.h"
 
 namespace troupe {
 namespace {
@@ -45,6 +48,44 @@ class RecordFilesTest : public RocksRecords {
     EXPECT_TRUE(stream.good());
   }
 };
+
+// Returns what `work` does while the process can open no file for its first 200 ms.
+absl::Status WithoutDescriptorsAtFirst(const std::function<absl::Status()>& work) {
+  rlimit before;
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit none{0, before.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &none);
+  const std::jthread restorer([before] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    ::setrlimit(RLIMIT_NOFILE, &before);
+  });
+  return work();
+}
+
+TEST_F(RecordFilesTest, TheStoreAndTheLogWaitOutAShortageOfDescriptors) {
+  if (TROUPE_TEST_SLOWDOWN > 1) GTEST_SKIP() << "sanitizers need descriptors of their own";
+  Close();
+  RecordFiles files(records());
+  PosixLogFiles log(std::filesystem::path(records()).parent_path().string());
+  std::string seen;
+  const auto scan = [&] { return files.Scan("a", "z", [&](auto, auto value) { seen += value; }); };
+  const auto reopen_and_scan = [&] {
+    files.Close();
+    return scan();
+  };
+  const std::function<absl::Status()> steps[] = {[&] {
+                                                   return files.Write({{PutRecord{"a", "kept"}}});
+                                                 },
+                                                 [&] { return files.Flush(); },
+                                                 reopen_and_scan,
+                                                 [&] { return log.Write(1, 0, "first"); },
+                                                 [&] { return log.Flush(1); },
+                                                 [&] { return log.Write(2, 0, "second"); },
+                                                 [&] { return log.RemoveBefore(2); },
+                                                 [&] { return log.Read(2).status(); }};
+  for (const auto& step : steps) EXPECT_EQ(WithoutDescriptorsAtFirst(step), absl::OkStatus());
+  EXPECT_EQ(seen, "kept");
+}
 
 TEST_F(RecordFilesTest, ASnapshotShowsOldRecordsUntilTheStoreIsClosed) {
   Close();
