@@ -64,7 +64,7 @@ class Rank {
   // contiguous range of such objects. A rank that names output files uses the calls of mpi.h
   // instead.
 
-  // Saves a step: copies the data, and returns. Two nodes then store the copy in the background.
+  // Saves a step: copies the data, and returns. Several nodes store it in the background.
   // All ranks must save the same steps, with rising numbers, and every message that was sent before
   // Save() must have been received before Save(). Save() first waits until the previous step of all
   // ranks is stored. Saving the restored step again, with the same data, does nothing. Flushes

@@ -87,7 +87,9 @@ struct CountLengths final : GroupingJob<uint64_t, NoValue, std::string, size_t> 
 class World {
  public:
   explicit World(uint64_t seed, std::vector<std::string> nodes = {"a", "b", "c"})
-      : random(seed), cluster({.seed = seed, .nodes = std::move(nodes)}, Register(program)) {
+      : World({.seed = seed, .nodes = std::move(nodes)}) {}
+  explicit World(const sim::ClusterOptions& options)
+      : random(options.seed), cluster(options, Register(program)) {
     StartDriver();
     EXPECT_TRUE(cluster.AwaitStable()) << cluster.Describe();
   }
@@ -449,6 +451,20 @@ TEST(MapReduceFaults, AfterARestartOfAllNodesAJobFailsAtOnceUntilAnOperatorHasRe
                         {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
   cluster.Run(absl::Seconds(1));
   world.Start<CountLines>(options);
+  world.ExpectCounts(world.Finish());
+}
+
+// The job's bag is on disk, but its input and the outputs of its maps were only in memory.
+TEST(MapReduceFaults, AfterAPowerFailureOfNodesWithDisksAJobSaysThatItsInputIsLost) {
+  World world({.seed = 1, .on_disk = true});
+  sim::Cluster& cluster = world.cluster;
+  world.Start<SortNumbers>(world.RandomRecords());
+  world.RunUntil(Phase::kReduce, 1);
+  for (const auto& name : cluster.names()) cluster.PowerOff(name, SimDiskAfter::kKeep);
+  for (const auto& name : cluster.names()) cluster.Restart(name);
+  const auto error = kj::runCatchingExceptions([&] { world.Finish(); });
+  EXPECT_THAT(Words(KJ_ASSERT_NONNULL(error)), HasSubstr("lost"));
+  world.Start<CountLines>(world.RandomText());
   world.ExpectCounts(world.Finish());
 }
 

@@ -150,6 +150,23 @@ TEST(TeamFaults, ATeamWhoseSavedStepIsLostStartsFromTheBeginningAndSaysSo) {
   EXPECT_EQ(run.world.Wait().results, expected);
 }
 
+// The team's actor is on disk, but its saved steps were only in memory.
+TEST(TeamFaults, AfterAPowerFailureOfNodesWithDisksATeamStartsFromTheBeginning) {
+  const auto expected = WithoutFaults(60, 6);
+  for (const uint64_t seed : {1, 2, 3}) {
+    Simulation run(60, {.seed = seed, .on_disk = true});
+    sim::Cluster& cluster = run.world.cluster;
+    run.world.Start({.ranks = 6});
+    cluster.Run(absl::Seconds(1));
+    ASSERT_GT(run.world.Status().saved_step, 0u);
+    for (const auto& name : cluster.names()) cluster.PowerOff(name, SimDiskAfter::kKeep);
+    for (const auto& name : cluster.names()) cluster.Restart(name);
+    const TeamStatus end = run.world.Wait();
+    EXPECT_EQ(end.results, expected) << seed;
+    EXPECT_THAT(end.restart_reason, HasSubstr("starts from the beginning")) << seed;
+  }
+}
+
 TEST(TeamFaults, AllRanksWorkAgainSoonAfterTwoKillsInQuickSuccession) {
   for (const uint64_t gap_ms : {0, 2, 5, 10, 20, 40, 80, 160}) {
     Simulation run(1000, {.seed = gap_ms + 1, .nodes = {"a", "b", "c", "d", "e"}});
