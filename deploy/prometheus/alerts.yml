@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/guide/monitoring.md explains what to do for each alert.
+# Alert rules for Prometheus. docs/runbooks.md explains what to do for each alert.
 #
 # All nodes report the figures of the whole cluster (troupe_cluster_*). A node without a connection
 # reports old ones, so the rules use the figures of the node with the newest cluster map.

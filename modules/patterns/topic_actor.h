@@ -3,7 +3,7 @@
 //
 //   troupe::Main(argc, argv).Host<ChatActor>().Host<troupe::Topic>().Run();
 //
-// With Host<troupe::Topic>({.durable = true}), subscribers and messages are kept on disk.
+// Subscribers and messages are its state, so nodes with a data directory keep them on disk.
 // To keep a larger log of messages (the options must be the same on every node):
 //
 //   const troupe::TopicOptions larger{.lasting_bytes = 8 << 20};
