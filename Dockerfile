@@ -6,7 +6,6 @@
 #
 # It needs Docker with BuildKit, which is the default since version 23, or Podman. The first build
 # compiles troupe. Later ones keep the installed packages, and compile only what has changed.
-# It has not yet run from its first line to its last in one build (./dev dockerfiles).
 #
 # The node runs as PID 1 and as user 65532, and writes only to /data.
 ARG BASE=debian:12-slim
