@@ -283,8 +283,14 @@ TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   const auto down = [&] {
     return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kDown;
   };
-  EXPECT_FALSE(cluster_->RunUntil(down, absl::Seconds(4)));
-  EXPECT_TRUE(cluster_->RunUntil(down, absl::Seconds(3))) << cluster_->Describe();
+  const auto gives_up = [&] {
+    return cluster_->world().log().Contains("no majority of the voters answers this node");
+  };
+  // The voters may take the node for a vanished machine before it gives up on them. The profile
+  // stretches that time, too: from 300 ms to 1.5 s.
+  EXPECT_FALSE(cluster_->RunUntil(down, absl::Seconds(1.5)));
+  EXPECT_FALSE(cluster_->RunUntil(gives_up, absl::Seconds(1)));
+  EXPECT_TRUE(cluster_->RunUntil(down, absl::Seconds(4.5))) << cluster_->Describe();
   EXPECT_TRUE(cluster_->world().log().Contains("marking a dead node down"));
   StopAndCheck(traffic);
 }

@@ -31,6 +31,7 @@ class TellTest : public ClusterFixture {
   // the amount that the payee gets during that time.
   int64_t ArrivedWhileUnsafe() {
     Start({"a", "b", "c", "d", "e", "f"});
+    cluster_->Run(absl::Seconds(10));  // Shards still move to the nodes that have joined last.
     const auto map = cluster_->NewestMap();
     auto shard = [&](const std::string& key) -> const ShardEntry& {
       return map->shards[ShardOf({capnp::typeId<Giro>(), key}, *map)];
