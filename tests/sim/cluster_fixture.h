@@ -11,6 +11,7 @@
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/record_store.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe {
@@ -26,6 +27,14 @@ class ClusterFixture : public ::testing::TestWithParam<uint64_t> {
     cluster_ = std::make_unique<sim::Cluster>(options, registry_);
     client_ = &cluster_->AddClient("client");
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  // A record store flushes only now and then. A crash may lose the rest, and the node then reads it
+  // from its log again, as if it had just changed.
+  void FlushRecordStores(const std::vector<std::string>& nodes) {
+    for (const std::string& node : nodes) {
+      Machine& machine = cluster_->world().machine(node);
+      cluster_->Await(machine.record_store()->Flush(machine.control()));
+    }
   }
   uint64_t Add(const std::string& key, uint64_t by = 1) {
     auto request = client_->Get<Counter>(key).addRequest();

@@ -81,15 +81,9 @@ class ColdTest : public ClusterFixture {
     EXPECT_TRUE(VaultsOnDisk("c") == VaultsOnDisk("a"));
     return reads;
   }
-  // A record store flushes only now and then. What it has not flushed may be lost, and is then read
-  // from the log again, as if it had just changed.
-  void FlushAndPowerOff(const std::string& node) {
-    Machine& machine = cluster_->world().machine(node);
-    cluster_->Await(machine.record_store()->Flush(machine.control()));
-    cluster_->PowerOff(node, SimDiskAfter::kKeep);
-  }
   void RestartTheOthers() {
-    for (const char* node : {"a", "b"}) FlushAndPowerOff(node);
+    FlushRecordStores({"a", "b"});
+    for (const char* node : {"a", "b"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
     for (const char* node : {"a", "b"}) cluster_->Restart(node);
     cluster_->Await(Deposit(20));
     Cool();
@@ -130,7 +124,8 @@ TEST_P(ColdTest, CallsThatWaitForTheDiskStayInOrder) {
 
 TEST_P(ColdTest, ARestartReadsOnlyTheLog) {
   Begin();
-  for (const char* node : {"a", "b", "c"}) FlushAndPowerOff(node);
+  FlushRecordStores({"a", "b", "c"});
+  for (const char* node : {"a", "b", "c"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const char* node : {"a", "b", "c"}) cluster_->Restart(node);
   size_t most = 0;
   cluster_->OnStep([&] { most = std::max(most, InMemory("a")); });

@@ -149,6 +149,7 @@ TEST_P(ColdModulesTest, WatchersNeedNoMemoryAndHearOfEachNode) {
   size_t most = 0;
   cluster_->OnStep([&] { most = std::max(most, InMemory()); });
   const std::string primary = cluster_->PrimaryOf(At(0).id());
+  FlushRecordStores({primary});
   cluster_->Kill(primary, SimDiskAfter::kKeep);
   cluster_->Restart(primary);
   cluster_->Run(absl::Seconds(4));
