@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "troupe/actors/calls/call.h"
@@ -36,8 +37,12 @@ class Liar final : private Link::Receiver {
     const uint64_t number = sent_;
     Link* const link = LinkTo(cluster_.PrimaryOf(header.actor));
     if (link == nullptr) return;
-    // A call to its own observer waits for the liar itself, until its deadline.
-    if (!IsObserverKey(header.actor.key)) open_[number] = {link, std::move(then)};
+    // A call to its own observer waits for the liar itself, which may make up an answer.
+    if (IsObserverKey(header.actor.key)) {
+      to_itself_.insert(number);
+    } else {
+      open_[number] = {link, std::move(then)};
+    }
     SendCall(link->stream(), number, header, kDeadlineMax, params);
   }
 
@@ -67,7 +72,7 @@ class Liar final : private Link::Receiver {
     const auto [number, outcome] = ReadAnswer(frame);
     const auto call = open_.extract(number);
     const auto* results = outcome.results();
-    successes_ += results != nullptr;
+    successes_ += results != nullptr && !to_itself_.contains(number);
     if (results != nullptr && call && call.mapped().second) call.mapped().second(*results);
   }
   void OnEnd(Link& link, LinkEnd, std::string) override {
@@ -81,6 +86,7 @@ class Liar final : private Link::Receiver {
   const Id128 id_ = host_.RandomId();
   uint64_t sent_ = 0;
   size_t successes_ = 0;
+  std::set<uint64_t> to_itself_;
   std::map<uint64_t, std::pair<Link*, OnResults>> open_;
   std::map<std::string, Link*> links_;
   std::vector<kj::Own<Link>> all_links_;  // Also those that have ended.
