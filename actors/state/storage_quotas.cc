@@ -101,7 +101,8 @@ void StorageQuotas::Look() {
   };
   // After an error, such as a full disk, a later look tries again.
   auto looked = LookAtDisk().catch_([this](kj::Exception&&) { has_unsaved_ = true; });
-  disk_look_ = std::make_unique<kj::Promise<void>>(looked.then(kj::mv(plan_next)).eagerlyEvaluate(nullptr));
+  disk_look_ =
+      std::make_unique<kj::Promise<void>>(looked.then(kj::mv(plan_next)).eagerlyEvaluate(nullptr));
 }
 
 // Counts also halve while they exceed all that is in use, such as after an operator has erased the

@@ -445,9 +445,7 @@ TEST_F(WorkerLimitsTest, ConnectionsWithoutAHelloAreClosedInTime) {
                     ->tryRead(&byte, 1, 1)
                     .then([](size_t) { return true; }, [](kj::Exception&&) { return true; });
     return Await(read.exclusiveJoin(
-        client_->timer().afterDelay(100 * kj::MILLISECONDS).then([] {
-          return false;
-        })));
+        client_->timer().afterDelay(100 * kj::MILLISECONDS).then([] { return false; })));
   };
   EXPECT_TRUE(ended(0)) << "only two connections may wait for a hello at the same time";
   EXPECT_FALSE(ended(2));

@@ -468,8 +468,8 @@ class JsonReader {
   const std::function<bool(uint64_t)>& hides_;
   std::vector<std::string> path_;  // See Within.
   size_t secret_depth_ = 0;  // The size of `path_` at the secret field that is being read, or 0.
-  size_t depth_ = 0;               // See Deeper.
-  size_t struct_bytes_ = 0;        // See TakeRoom().
+  size_t depth_ = 0;         // See Deeper.
+  size_t struct_bytes_ = 0;  // See TakeRoom().
 };
 
 }  // namespace

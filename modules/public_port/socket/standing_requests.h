@@ -34,7 +34,7 @@ class StandingRequests {
     uint64_t id;
     Wish wish;
     std::optional<ReaderStart> start = std::nullopt;  // Of a subscription.
-    kj::Promise<void> judged = nullptr;  // Waits for the actor that a rule asks.
+    kj::Promise<void> judged = nullptr;               // Waits for the actor that a rule asks.
     bool ended = false;
     int failed_checks = 0;  // In a row, for new tokens.
     std::unique_ptr<TopicCursor> cursor = nullptr;
