@@ -8,6 +8,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <future>
 
 #include "counter.troupe.h"
 #include "troupe/actors/async.h"
@@ -280,11 +281,26 @@ TEST_F(Rules, AnActorCannotStopItsNode) {
 TEST_F(Rules, AnActorMayDestroyItsNode) {
   InNewProcess([] {
     auto node = std::make_unique<EmbeddedNode>(Settings());
+    const std::string address = node->address();
+    static std::promise<void> destroyed;  // Static, because the node's threads outlive this scope.
     Scripted::script = [&](Scripted&) -> Task<uint64_t> {
       node = nullptr;
+      destroyed.set_value();
       co_return 1;
     };
-    EXPECT_EQ(Add(*node, 0), 1u);
+    // The node may end before it has sent the reply, and no other node can take its place.
+    Client client({address});
+    const auto perhaps_answered = client.Get<Counter>("a").Add(0);
+    destroyed.get_future().wait();
+
+    // The node ends by itself. If it does not, the alarm ends this loop.
+    for (std::string error; error.find("Connection refused") == std::string::npos;) {
+      try {
+        Client({address}).Get<Counter>("b").WithDeadline(absl::Milliseconds(200)).Value().Wait();
+      } catch (const Error& e) {
+        error = e.what();
+      }
+    }
   });
 }
 
