@@ -7,6 +7,7 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/crash_note.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 

@@ -13,6 +13,7 @@
 
 #include "kj/debug.h"
 #include "kj/exception.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/os/crc32c.h"
 #include "troupe/runtime/os/posix.h"
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "troupe/actors/client.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/message_bytes.h"
 
