@@ -93,6 +93,20 @@ TEST_P(RepairTest, AnAcceptedEffectStandsForTheOneThatDiffers) {
   }
 }
 
+TEST_P(RepairTest, AnAcceptedReplayMayLeaveOutAnEffectWhichStays) {
+  auto acting = PauseAnAct();
+  strings_.task = [](ActorContext&) -> Task<void> { co_return; };
+  EXPECT_EQ(Runs(kRetry).count, 1u);
+  cluster_->Run(absl::Seconds(3));
+  const RepairReport runs = Runs();
+  ASSERT_EQ(runs.entries.size(), 1u);
+  EXPECT_THAT(runs.entries[0].trouble, HasSubstr("has not replayed its effect Neighbor.add"));
+  EXPECT_EQ(Runs(kAccept).count, 1u);
+  EXPECT_EQ(ErrorOf(kj::mv(acting)), "no error");
+  EXPECT_EQ(ValueOf("payee"), 5u);
+  EXPECT_EQ(ValueOf("receipt"), 0u);
+}
+
 TEST_P(RepairTest, AnEndedRunKeepsItsEffectsAndStaysEnded) {
   auto acting = PauseAnAct();
   auto behind = Begin(ThePuppet().Count());

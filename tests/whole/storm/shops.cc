@@ -50,6 +50,7 @@ struct Street {
   bool has_bad_build = false, is_slow = false, has_stopped = false;
   std::map<std::string, std::string> bodies;  // By idempotency key.
   std::map<uint64_t, int> charges;            // By order.
+  std::set<uint64_t> careless_payments;       // Those that an execution has begun.
   std::function<void(const std::string&)> report = [](const std::string&) {};
 };
 
@@ -122,9 +123,17 @@ class ShopActor final : public Shop::Actor {
     context().Tell<Shop>(to).Deposit(payment, 3, context().RandomId());
     co_return NotePaid(payment, 3);
   }
+  // Each execution chooses another payee, so the run is paused until the operator accepts it. A
+  // replay may choose a payee whose deposit has failed in one execution, although another execution
+  // has paid somebody else. If it ended there, the operator would accept that it leaves out this
+  // payment. So a replay tries until it has paid.
   Task<void> PayCarelessly(uint64_t payment) override {
-    co_await PayOne(payment, ShopKey(street_->random.Below(kShops)), 2);
-    co_await context().Sleep(absl::Milliseconds(100));
+    const bool is_replay = !street_->careless_payments.insert(payment).second;
+    const size_t paid_before = state_.paid.size();
+    do {
+      co_await PayOne(payment, ShopKey(street_->random.Below(kShops)), 2);
+      co_await context().Sleep(absl::Milliseconds(100));
+    } while (is_replay && state_.paid.size() == paid_before);
   }
   Task<void> Deposit(uint64_t payment, int64_t amount, std::string) override {
     state_.balance += amount;
