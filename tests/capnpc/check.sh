@@ -7,10 +7,12 @@
 # golden/. The file x.declared.golden has the lines that capnpc-troupe adds to x.capnp.h.
 # update: writes the files in golden/ again (CMake target update-golden).
 # refused: each schema in refused/ must be refused with exactly the errors that its comments name.
-# If a line ends in "# error: TEXT", the error for this line must contain TEXT.
+# If a line ends in "# error: TEXT", the error for this line must contain TEXT. A module names
+# its own folder of such schemas in TROUPE_REFUSED.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+refused=${TROUPE_REFUSED:-$here/refused}
 what=$1 capnp=$2 plugin=$3
 shift 3
 imports=()
@@ -44,7 +46,7 @@ make_golden() {
 # check_refused SCHEMA: expects exactly the errors that the comments in the schema name.
 check_refused() {
   local schema=$1 errors line text status=0
-  if errors=$(generate "$here/refused" "$schema" 2>&1 >/dev/null); then
+  if errors=$(generate "$refused" "$schema" 2>&1 >/dev/null); then
     echo "$schema was not refused" >&2
     return 1
   fi
@@ -78,7 +80,7 @@ case $what in
     ;;
   refused)
     status=0
-    for schema in "$here"/refused/*.capnp; do check_refused "$schema" || status=1; done
+    for schema in "$refused"/*.capnp; do check_refused "$schema" || status=1; done
     exit "$status"
     ;;
   *) echo "no \"$what\"" >&2; exit 2 ;;

@@ -1,22 +1,25 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 troupe_program(capnpc-troupe SOURCES ${sources} DEPENDS CapnProto::capnp CapnProto::kj-async)
 troupe_schema_sources(capnpc-troupe ${PROJECT_SOURCE_DIR}/actors troupe/actors troupe.capnp)
-# The program adds the declarations of workflows.capnp to schemas with workflows (workflow_schema.h).
 set(root ${CMAKE_CURRENT_BINARY_DIR}/root)
 file(MAKE_DIRECTORY ${root}/troupe)
 file(CREATE_LINK ${PROJECT_SOURCE_DIR}/actors ${root}/troupe/actors SYMBOLIC)
-file(CREATE_LINK ${PROJECT_SOURCE_DIR}/modules/workflows ${root}/troupe/workflows SYMBOLIC)
-add_custom_command(
-  OUTPUT ${root}/workflows_request.inc
-  COMMAND ${CAPNP_TOOL} compile -o- --src-prefix=${root} -I${root} -I${CAPNP_INCLUDE_DIRECTORY}
-          ${root}/troupe/workflows/workflows.capnp > ${root}/workflows_request
-  COMMAND ${CMAKE_COMMAND} -DIN=${root}/workflows_request -DOUT=${root}/workflows_request.inc
-          -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
-  DEPENDS ${PROJECT_SOURCE_DIR}/modules/workflows/workflows.capnp
-          ${PROJECT_SOURCE_DIR}/actors/troupe.capnp embed.cmake
-  COMMENT "Generating workflows_request.inc")
-target_sources(capnpc-troupe PRIVATE ${root}/workflows_request.inc)
 target_include_directories(capnpc-troupe PRIVATE ${root})
+# The program adds the declarations of workflows.capnp to schemas with workflows (workflow_schema.h).
+# In a tree without the modules, it refuses such schemas.
+if(EXISTS ${PROJECT_SOURCE_DIR}/modules/workflows)
+  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/modules/workflows ${root}/troupe/workflows SYMBOLIC)
+  add_custom_command(
+    OUTPUT ${root}/workflows_request.inc
+    COMMAND ${CAPNP_TOOL} compile -o- --src-prefix=${root} -I${root} -I${CAPNP_INCLUDE_DIRECTORY}
+            ${root}/troupe/workflows/workflows.capnp > ${root}/workflows_request
+    COMMAND ${CMAKE_COMMAND} -DIN=${root}/workflows_request -DOUT=${root}/workflows_request.inc
+            -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+    DEPENDS ${PROJECT_SOURCE_DIR}/modules/workflows/workflows.capnp
+            ${PROJECT_SOURCE_DIR}/actors/troupe.capnp embed.cmake
+    COMMENT "Generating workflows_request.inc")
+  target_sources(capnpc-troupe PRIVATE ${root}/workflows_request.inc)
+endif()
 set_target_properties(capnpc-troupe PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_compile_options(capnpc-troupe PRIVATE $<$<CONFIG:Release>:-O0>)  # Everything waits for it.
 troupe_generate_early(capnpc-troupe)

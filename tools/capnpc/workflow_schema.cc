@@ -2,6 +2,7 @@
 
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <vector>
 
 #include "annotations.h"
@@ -16,12 +17,22 @@ namespace {
 using Request = capnp::schema::CodeGeneratorRequest;
 using NodeBuilder = capnp::schema::Node::Builder;
 
-// What the compiler makes of modules/workflows/workflows.capnp (CMakeLists.txt). A user's request
-// lacks these declarations, because the user does not import that file.
-alignas(capnp::word) constexpr unsigned char kWorkflowsRequest[] = {
-#include "workflows_request.inc"
-};
 constexpr char kWorkflowsImport[] = "/troupe/workflows/workflows.capnp";
+
+// Returns what the compiler makes of modules/workflows/workflows.capnp (CMakeLists.txt). A user's
+// request lacks these declarations, because the user does not import that file.
+kj::ArrayPtr<const capnp::word> WorkflowsRequest() {
+#if __has_include("workflows_request.inc")
+  alignas(capnp::word) static constexpr unsigned char kBytes[] = {
+#include "workflows_request.inc"
+  };
+  return {reinterpret_cast<const capnp::word*>(kBytes), sizeof kBytes / sizeof(capnp::word)};
+#else
+  throw std::runtime_error(
+      "$Troupe.workflow needs the module workflows, but this troupe was built from a tree without "
+      "the folder modules/");
+#endif
+}
 
 // Lets a list in a message grow by one item, and returns that.
 template <typename Item>
@@ -196,9 +207,7 @@ bool AddWorkflowMethods(Request::Reader request, Request::Builder out) {
   bool any = false;
   for (auto node : request.getNodes()) any |= !Expansion::WorkflowsOf(node).empty();
   if (!any) return false;
-  capnp::FlatArrayMessageReader library(
-      kj::arrayPtr(reinterpret_cast<const capnp::word*>(kWorkflowsRequest),
-                   sizeof kWorkflowsRequest / sizeof(capnp::word)));
+  capnp::FlatArrayMessageReader library(WorkflowsRequest());
   Expansion(request, library.getRoot<Request>()).Write(out);
   return true;
 }

@@ -22,6 +22,7 @@ namespace troupe::capnpc {
 inline constexpr int kWorkflowsOfActorMax = 48;
 
 // Writes the completed request into `out` and returns true, unless `request` has no workflows.
+// Throws if it has some, and this program was built from a tree without the modules.
 bool AddWorkflowMethods(capnp::schema::CodeGeneratorRequest::Reader request,
                         capnp::schema::CodeGeneratorRequest::Builder out);
 

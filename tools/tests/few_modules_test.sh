@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # few_modules_test.sh ROOT CMAKE [ARGUMENT...]: the command `troupe` and the test kit need neither
-# RocksDB nor the public port nor compute. Configures such a build, and reads it without compiling.
+# RocksDB nor the public port nor compute. And the core needs no module at all. Configures such
+# builds, and reads them without compiling.
 set -euo pipefail
 
 root=$1 work=$(mktemp -d)
@@ -30,3 +31,10 @@ layers=$(cd "$work/include" && echo *)
 } | xargs -0 grep -HE '^#include ["<](troupe|rocksdb)/' >"$work/includes"
 ! grep -vE ":#include .troupe/(${layers// /|})/" "$work/includes" ||
   fail "these headers are not in such a build"
+
+mkdir "$work/core"
+find "$root" -mindepth 1 -maxdepth 1 ! -name modules ! -name build ! -name .git \
+  -exec ln -s -t "$work/core" {} +
+"${@:2}" -S "$work/core" -B "$work/core/build" -G Ninja -D CMAKE_SUPPRESS_REGENERATION=ON \
+  >"$work/log" 2>&1 || fail "$(<"$work/log")"
+ninja -C "$work/core/build" -n >/dev/null || fail "the core cannot be built without the folder modules/"

@@ -3,4 +3,9 @@ troupe_schema(workflows_tests agency.capnp billing.capnp)
 troupe_test_node(troupe-trips SOURCES trips.cc DEPENDS troupe::all)
 troupe_schema(troupe-trips trips.capnp)
 troupe_script_test(workflows_listing_test listing_test.sh troupe troupe-trips)
+get_property(roots GLOBAL PROPERTY TROUPE_IMPORT_ROOTS)
+add_test(NAME workflows_refused_test COMMAND ${PROJECT_SOURCE_DIR}/tests/capnpc/check.sh refused
+  ${CAPNP_TOOL} $<TARGET_FILE:capnpc-troupe> ${roots} ${CAPNP_INCLUDE_DIRECTORY})
+set_tests_properties(workflows_refused_test PROPERTIES
+  TIMEOUT 60 LABELS workflows ENVIRONMENT TROUPE_REFUSED=${CMAKE_CURRENT_SOURCE_DIR}/refused)
 add_subdirectory(updates)

@@ -19,23 +19,9 @@ interface Times $Troupe.actor() {
   most @2 () -> () $Troupe.deadline(milliseconds = 300000);
 }
 
-struct Kept {}
-
 struct Chain { next @0 :Chain; }
 
 interface Thrower $Troupe.actor() {
   go @0 () -> () $Troupe.throws(["Missing"]);  # error: , which is not a struct of the actor's file
   chain @1 () -> () $Troupe.throws(["Chain"]);  # error: , which is no plain value, because it holds itself other than in a list or a map
-}
-
-interface Flows $Troupe.actor(state = "Kept") {
-  nameless @0 (name :Text) -> () $Troupe.workflow;  # error: ` needs `id :Text` as its first parameter
-  answers @1 (id :Text) -> (sum :UInt8) $Troupe.signal;  # error: is answered at once, so it cannot have results
-  reads @2 (id :Text) -> () $Troupe.workflow $Troupe.readOnly;  # error: can have no other annotation of troupe
-}
-interface Deaf $Troupe.actor(state = "Kept") {  # error: has signals or extends HasWorkflows, but has no workflow
-  decide @0 (id :Text) -> () $Troupe.signal;
-}
-interface Forgetful $Troupe.actor() {
-  flow @0 (id :Text) -> () $Troupe.workflow;  # error: needs an actor with a state
 }
