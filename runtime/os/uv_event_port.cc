@@ -72,7 +72,9 @@ void Check(int result, const char* what) { KJ_REQUIRE(result == 0, what, uv_stre
 // libuv aborts if it cannot make a pipe for its first loop, or the threads of its pool. These two
 // functions try that beforehand, so that a process at its limits gets an error.
 bool HasDescriptorsForLoop() {
-  std::array<OwnFd, 3> taken;
+  // Before the two ends of that pipe, libuv opens one for epoll, and since version 1.45 up to two
+  // for io_uring.
+  std::array<OwnFd, 5> taken;
   for (OwnFd& fd : taken) fd = OwnFd(::epoll_create1(EPOLL_CLOEXEC));
   return static_cast<bool>(taken.back());
 }
