@@ -21,6 +21,7 @@ TEST_P(ReplayTest, SeesTheSameTimeAndTheSameRandomNumbers) {
     const auto stamp = [&] { return absl::ToUnixMicros(context.Now()); };
     const int64_t began = stamp();
     co_await context.Get<Neighbor>(context.RandomId()).Add(began);
+    co_await context.Sleep(absl::Milliseconds(1));  // A call within one shard may take no time.
     const int64_t later = stamp();
     co_await context.Get<Neighbor>("sum").Add(later + context.Random() % 1000);
     EXPECT_GT(later, began);
