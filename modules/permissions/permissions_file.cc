@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/read_file.h"
 
 namespace troupe {

@@ -10,6 +10,7 @@
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/public_port/server/public_node.h"
 #include "troupe/public_port/users/users_settings.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {

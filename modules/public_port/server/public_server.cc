@@ -8,6 +8,7 @@
 #include "troupe/public_port/server/user_request.h"
 #include "troupe/public_port/socket/upgrade.h"
 #include "troupe/public_port/worker/public_description.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {

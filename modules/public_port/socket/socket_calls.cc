@@ -8,6 +8,7 @@
 #include "troupe/http/json/json_message.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
 
