@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/dynamic_text.h"

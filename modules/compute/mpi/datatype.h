@@ -2,6 +2,7 @@
 #pragma once
 
 #include "troupe/compute/mpi/call.h"
+#include "troupe/compute/ranks/collective.h"
 
 namespace troupe::mpi {
 

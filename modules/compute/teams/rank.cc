@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/team.h"
 #include "troupe/compute/teams/rank_run.h"
+#include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
