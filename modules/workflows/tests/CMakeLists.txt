@@ -4,8 +4,8 @@ troupe_test_node(troupe-trips SOURCES trips.cc DEPENDS troupe::all)
 troupe_schema(troupe-trips trips.capnp)
 troupe_script_test(workflows_listing_test listing_test.sh troupe troupe-trips)
 get_property(roots GLOBAL PROPERTY TROUPE_IMPORT_ROOTS)
-add_test(NAME workflows_refused_test COMMAND ${PROJECT_SOURCE_DIR}/tests/capnpc/check.sh refused
-  ${CAPNP_TOOL} $<TARGET_FILE:capnpc-troupe> ${roots} ${CAPNP_INCLUDE_DIRECTORY})
-set_tests_properties(workflows_refused_test PROPERTIES
-  TIMEOUT 60 LABELS workflows ENVIRONMENT TROUPE_REFUSED=${CMAKE_CURRENT_SOURCE_DIR}/refused)
+troupe_add_test(workflows_refused_test TIMEOUT 60
+  COMMAND env TROUPE_REFUSED=${CMAKE_CURRENT_SOURCE_DIR}/refused
+          ${PROJECT_SOURCE_DIR}/tests/capnpc/check.sh refused
+          ${CAPNP_TOOL} $<TARGET_FILE:capnpc-troupe> ${roots} ${CAPNP_INCLUDE_DIRECTORY})
 add_subdirectory(updates)
