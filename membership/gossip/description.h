@@ -24,7 +24,7 @@ struct Description {
   std::string gossip_address;
   std::string metadata;
 
-  Rank rank() const { return {id.boot, incarnation}; }
+  RumourRank rank() const { return {id.boot, incarnation}; }
   friend bool operator==(const Description&, const Description&) = default;
 };
 

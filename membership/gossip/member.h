@@ -54,12 +54,12 @@ struct Member {
 
 // The rank of a rumour among all rumours about the same process. The rumour with the higher rank
 // wins.
-struct Rank {
+struct RumourRank {
   Boot boot = 0;
   uint64_t incarnation = 0;
-  friend auto operator<=>(const Rank&, const Rank&) = default;
+  friend auto operator<=>(const RumourRank&, const RumourRank&) = default;
 };
-inline Rank RankOf(const Member& member) { return {member.id.boot, member.incarnation}; }
+inline RumourRank RankOf(const Member& member) { return {member.id.boot, member.incarnation}; }
 
 // Returns true if both members have the same addresses and metadata.
 inline bool SameContent(const Member& a, const Member& b) {

@@ -92,7 +92,7 @@ void MemberList::Set(MemberRecord& record, std::shared_ptr<const Description> de
 
 // Raises the known rank (boot number and incarnation) of a process, because an accusation names a
 // higher rank.
-void MemberList::Raise(MemberRecord& record, Rank rank) {
+void MemberList::Raise(MemberRecord& record, RumourRank rank) {
   if (record.rank() == rank) return;
   Description raised = *record.description;
   raised.id.boot = rank.boot;

@@ -131,7 +131,7 @@ class MemberList {
   // Changes a record's process, rank or state. Only Set() may do that, because it also updates
   // digest_, here_ and suspects_.
   void Set(MemberRecord& record, std::shared_ptr<const Description> description, MemberState state);
-  void Raise(MemberRecord& record, Rank rank);
+  void Raise(MemberRecord& record, RumourRank rank);
   void List(MemberRecord& record);
   void Unlist(MemberRecord& record);
   std::vector<MemberNumber>::const_iterator PlaceOf(std::string_view name) const;

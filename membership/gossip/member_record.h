@@ -44,7 +44,7 @@ struct MemberRecord {
     // The last process with this name that was replaced or has ended. Old rumours that this process
     // is alive are ignored.
     Id128 former_nonce;
-    Rank former_rank;
+    RumourRank former_rank;
     Id128 rival_nonce;  // Another process that claims the name. This conflict is reported once.
   };
 
@@ -62,7 +62,7 @@ struct MemberRecord {
 
   const MemberId& id() const { return description->id; }
   const std::string& name() const { return description->id.name; }
-  Rank rank() const { return description->rank(); }
+  RumourRank rank() const { return description->rank(); }
   bool IsHere() const { return troupe::IsHere(state); }
   absl::Time LastSign() const { return std::max<absl::Time>(traffic, datagram); }
   Rare& NeedRare();

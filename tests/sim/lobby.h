@@ -1,4 +1,5 @@
-// LobbyActor: a test actor that sends texts to its guests. Screen: a guest that records the texts.
+// LobbyActor: a test actor that sends texts to its guests. GuestScreen: a guest that records the
+// texts.
 #pragma once
 
 #include <map>
@@ -99,9 +100,9 @@ class LobbyActor final : public Lobby::Actor {
   std::map<std::string, Guest::Ref> guests_;
 };
 
-class Screen final : public Guest::Actor {
+class GuestScreen final : public Guest::Actor {
  public:
-  explicit Screen(std::vector<std::string>& lines) : lines_(lines) {}
+  explicit GuestScreen(std::vector<std::string>& lines) : lines_(lines) {}
 
  private:
   Task<uint64_t> Said(std::string who, std::string text) override {

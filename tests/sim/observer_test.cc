@@ -85,7 +85,7 @@ class ObserverTest : public ClusterFixture {
 
 TEST_P(ObserverTest, AnActorReachesAnObjectOfAClientAndIsAnswered) {
   StartRoom();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   cluster_->Await(client_->Get<Lobby>("main").Join("ann", screen.ref()));
   EXPECT_EQ(Say("hello"), 1u);
   EXPECT_EQ(Ask("ann", "you").heard, 2u);
@@ -94,7 +94,7 @@ TEST_P(ObserverTest, AnActorReachesAnObjectOfAClientAndIsAnswered) {
 
 TEST_P(ObserverTest, OneClientHearsWhicheverWorkerTheRoomIsOn) {
   StartRoom(3);
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   for (int i = 0; i < 12; ++i) {
     auto room = At("room" + std::to_string(i));
     cluster_->Await(room.Join("ann", screen.ref()));
@@ -106,8 +106,8 @@ TEST_P(ObserverTest, OneClientHearsWhicheverWorkerTheRoomIsOn) {
 TEST_P(ObserverTest, EachOfTwoClientsHearsAllInOrder) {
   StartRoom();
   auto& other = AnotherClient("other");
-  auto mine = client_->Observe<Screen>(lines_);
-  auto theirs = other.Observe<Screen>(others_lines_);
+  auto mine = client_->Observe<GuestScreen>(lines_);
+  auto theirs = other.Observe<GuestScreen>(others_lines_);
   Join("ann", mine.ref());
   Join("bob", theirs.ref());
   std::vector<kj::Promise<uint64_t>> calls;
@@ -123,7 +123,7 @@ TEST_P(ObserverTest, EachOfTwoClientsHearsAllInOrder) {
 
 TEST_P(ObserverTest, WhatOneCallerSendsAtOnceArrivesInOrder) {
   StartRoom(2);
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("ann", screen.ref());
   Announce("n", 200);
   cluster_->RunUntil([&] { return lines_.size() == 200; });
@@ -133,7 +133,7 @@ TEST_P(ObserverTest, WhatOneCallerSendsAtOnceArrivesInOrder) {
 
 TEST_P(ObserverTest, IsStillReachedWhenTheNodeOfTheRoomIsKilled) {
   StartRoom();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("ann", screen.ref());
   for (int i = 0; i < 5; ++i) {
     EXPECT_EQ(Say(std::to_string(i)), 1u) << i;
@@ -149,7 +149,7 @@ TEST_P(ObserverTest, GetsWhatTheSameActorTellsInANewCluster) {
   options.diskless = {"a", "b", "c"};
   Start({"a", "b", "c"}, options);
   KillRoom();  // Its epoch rises.
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   for (const std::string text : {"old", "new"}) {
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
     cluster_->Run(absl::Seconds(5));
@@ -164,7 +164,7 @@ TEST_P(ObserverTest, GetsWhatTheSameActorTellsInANewCluster) {
 
 TEST_P(ObserverTest, WhatIsToldArrivesAtMostOnceAndInOrderThroughKills) {
   StartRoom();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("ann", screen.ref());
   Random random(GetParam());
   constexpr int kKills = 6;
@@ -195,7 +195,7 @@ TEST_P(ObserverTest, WhatIsToldArrivesAtMostOnceAndInOrderThroughKills) {
 TEST_P(ObserverTest, OfAClientThatIsGoneIsAnsweredDisconnectedAtOnce) {
   StartRoom();
   auto& other = AnotherClient("other");
-  auto theirs = other.Observe<Screen>(others_lines_);
+  auto theirs = other.Observe<GuestScreen>(others_lines_);
   Join("bob", theirs.ref());
   EXPECT_EQ(Say("hello"), 1u);
   cluster_->RemoveClient("other");
@@ -226,9 +226,9 @@ TEST_P(ObserverTest, CallsUnderWayEndWithTheLinkOfTheClient) {
 
 TEST_P(ObserverTest, ThatWasDroppedIsAnsweredDisconnectedAtOnce) {
   StartRoom();
-  auto kept = client_->Observe<Screen>(lines_);
+  auto kept = client_->Observe<GuestScreen>(lines_);
   {
-    auto screen = client_->Observe<Screen>(others_lines_);
+    auto screen = client_->Observe<GuestScreen>(others_lines_);
     Join("ann", screen.ref());
     EXPECT_EQ(Say("hello"), 1u);
   }
@@ -299,8 +299,8 @@ TEST_P(ObserverTest, ThatDoesNotAnswerIsWaitedForUntilTheDeadline) {
 TEST_P(ObserverTest, ASlowClientIsRefusedMoreAndHoldsUpNobodyElse) {
   StartRoom();
   auto& other = AnotherClient("other");
-  auto slow = other.Observe<Screen>(others_lines_);
-  auto quick = client_->Observe<Screen>(lines_);
+  auto slow = other.Observe<GuestScreen>(others_lines_);
+  auto quick = client_->Observe<GuestScreen>(lines_);
   Join("slow", slow.ref());
   cluster_->Await(At("quick").Join("quick", quick.ref()));
   cluster_->world().Pause("other", SimPause::kProcess);
@@ -335,7 +335,7 @@ TEST_P(ObserverTest, MoreThanALinkHoldsIsRefusedAtOnce) {
 
 TEST_P(ObserverTest, HearsAgainOnceABrokenLinkIsBack) {
   StartRoom();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("ann", screen.ref());
   EXPECT_EQ(Say("one"), 1u);
   // The client will be cut off from the room's node. So the test calls the room through another
@@ -355,14 +355,14 @@ TEST_P(ObserverTest, HearsAgainOnceABrokenLinkIsBack) {
 
 TEST_P(ObserverTest, WhatIsToldOneThatIsGoneIsNotToldForEver) {
   StartRoom();
-  { Join("ann", client_->Observe<Screen>(lines_).ref()); }
+  { Join("ann", client_->Observe<GuestScreen>(lines_).ref()); }
   // The observer no longer exists, so the lobby must drop all one-way calls to the observer. If the
   // lobby kept them, its outbox (the list of unanswered one-way calls) would become full.
   for (int i = 0; i < 3; ++i) {
     Announce(std::string(1000, 'x'), 300);
     cluster_->Run(absl::Seconds(2));
   }
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("ann", screen.ref());
   Announce("now", 1);
   cluster_->Run(absl::Seconds(2));
@@ -373,7 +373,7 @@ TEST_P(ObserverTest, OneThatNeverAnswersCostsNobodyElseWhatIsTold) {
   StartRoom();
   auto& other = AnotherClient("other");
   auto hung = other.Observe<Sleeper>();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("hung", hung.ref());
   Join("ann", screen.ref());
   for (int i = 0; i < 100; ++i) {
@@ -387,8 +387,8 @@ TEST_P(ObserverTest, OneThatNeverAnswersCostsNobodyElseWhatIsTold) {
 TEST_P(ObserverTest, AClientThatDoesNotReadCostsNobodyElseWhatIsTold) {
   StartRoom();
   auto& other = AnotherClient("other");
-  auto slow = other.Observe<Screen>(others_lines_);
-  auto screen = client_->Observe<Screen>(lines_);
+  auto slow = other.Observe<GuestScreen>(others_lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   Join("bob", slow.ref());
   Join("ann", screen.ref());
   cluster_->world().Pause("other", SimPause::kProcess);
@@ -409,8 +409,8 @@ TEST_P(ObserverTest, AClientThatDoesNotReadCostsNobodyElseWhatIsTold) {
 TEST_P(ObserverTest, IsCalledByOtherClientsAndByItsOwn) {
   StartRoom(2);
   auto& other = AnotherClient("other");
-  auto mine = client_->Observe<Screen>(lines_);
-  auto theirs = other.Observe<Screen>(others_lines_);
+  auto mine = client_->Observe<GuestScreen>(lines_);
+  auto theirs = other.Observe<GuestScreen>(others_lines_);
   Join("bob", theirs.ref());
   EXPECT_EQ(cluster_->Await(mine.ref().Said("me", "self")), 1u);
   auto ref = ReferTo<Guest>(ClientAccess(*client_).Origin(), theirs.ref().id());
@@ -451,7 +451,7 @@ TEST_P(ObserverTest, ACallOfAClientIsNotMadeAgainWhenItsNodeDies) {
 
 TEST_P(ObserverTest, KeysOfUsersCannotBeginAsItsName) {
   StartRoom();
-  auto screen = client_->Observe<Screen>(lines_);
+  auto screen = client_->Observe<GuestScreen>(lines_);
   const std::string key = screen.ref().key();
   EXPECT_THAT(screen.ref().ToString(), ::testing::StartsWith("Guest/observer-1@"));
   std::string error = "none";

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that everybody includes only the headers that are meant for them.
+"""Checks that everybody includes only the headers that are meant for them, and that no type is
+defined twice.
 
 Each CMakeLists.txt declares the levels of its headers: see troupe_layer() in
 tools/cmake/troupe.cmake. This script reads those declarations itself, so it needs no build.
@@ -12,6 +13,9 @@ import os
 import re
 import sys
 from pathlib import Path
+
+sys.dont_write_bytecode = True
+from duplicate_types import check_types
 
 PUBLIC, MODULES, PRIVATE = "public", "modules", "private"
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]troupe/([^">]+)[">]', re.M)
@@ -129,7 +133,7 @@ def main(arguments):
         return 0
     if arguments:
         sys.exit(__doc__)
-    faults = list(check_applications(layers))
+    faults = [*check_applications(layers), *check_types()]
     for layer in layers.values():
         faults += check_declarations(layer)
         if layer.folder.parent.name == "modules":

@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-class VaultActor final : public Vault::Actor {
+class SocketVaultActor final : public Vault::Actor {
   Task<void> Put(uint32_t bytes) override {
     state_.contents.assign(bytes, 'x');
     co_return;
@@ -48,7 +48,7 @@ class VaultActor final : public Vault::Actor {
 class VaultFixture : public SocketFixture {
  protected:
   VaultFixture() {
-    registry_.Host<VaultActor>();
+    registry_.Host<SocketVaultActor>();
     options_.users.allow = {"read Crier/{rooms}", "publish Crier.said/{rooms}"};
     options_.users.anonymous = {"Vault/*"};
   }

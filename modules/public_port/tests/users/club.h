@@ -24,7 +24,7 @@ inline std::string DescribeCaller(const ActorContext& context) {
   return caller.is_direct ? out + " directly" : out;
 }
 
-class PorterActor final : public Porter::Actor {
+class ClubPorterActor final : public Porter::Actor {
   Task<std::string> Who() override { co_return DescribeCaller(context()); }
 };
 
@@ -37,7 +37,7 @@ class ClubActor final : public Club::Actor {
 
  private:
   Task<void> OnActivate() override {
-    child_ = children_.emplace(context()).Start<PorterActor>("porter");
+    child_ = children_.emplace(context()).Start<ClubPorterActor>("porter");
     co_return;
   }
   Task<void> Paid() override { co_return; }
@@ -83,7 +83,7 @@ class ClubTest : public ::testing::Test {
     harness.With<Pools>();
     harness.With<Workflows>();
     harness.Host<ClubActor>();
-    harness.Host<PorterActor>();
+    harness.Host<ClubPorterActor>();
   }
   testing::Harness harness{{.nodes = 3, .renewal = testing::Renewal::kAsInProduction}};
 };

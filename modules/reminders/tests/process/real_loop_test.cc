@@ -85,7 +85,7 @@ TEST_F(TwoWorkersTest, AnObserverIsReachedFromEither) {
   std::vector<std::string> lines;
   auto& scope = machine_->wait_scope();
   {
-    auto screen = client_->Observe<Screen>(lines);
+    auto screen = client_->Observe<GuestScreen>(lines);
     for (int i = 0; i < 8; ++i) {
       auto lobby = client_->Get<Lobby>(std::to_string(i));
       lobby.Join("ann", screen.ref()).Wait(scope);
