@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that everybody includes only the headers that are meant for them, and that no type is
-defined twice.
+"""Checks that everybody includes only the headers that are meant for them, that no module's
+PRIVATE_INCLUDES grow, and that no type is defined twice.
 
 Each CMakeLists.txt declares the levels of its headers: see troupe_layer() in
 tools/cmake/troupe.cmake. This script reads those declarations itself, so it needs no build.
@@ -22,6 +22,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*["<]troupe/([^">]+)[">]', re.M)
 KJ = re.compile(r"\bkj::\w+|\bKJ_\w+")
 # A remark by which a public header would show something that applications must not use.
 FOR_MODULES = re.compile(r"//.*\bFor (troupe's own )?modules\b")
+BOUNDS = Path("tools/tests/private_includes.txt")
 
 # The guide names these modules as examples, so they must build outside this tree.
 EXAMPLE_MODULES = ["dashboard", "fetch", "reminders", "state_map"]
@@ -103,10 +104,24 @@ def check_module(module, layers):
         used = {}
     for include in sorted(used.keys() - module.private_includes):
         yield (f"{used[include]} includes the private header {include}: use a public header or one for "
-               f"modules, or else add it to PRIVATE_INCLUDES in {module.cmake_file}.")
+               f"modules. It may only replace another of the PRIVATE_INCLUDES in {module.cmake_file}.")
     for include in sorted(module.private_includes - used.keys()):
         yield (f"{module.cmake_file} lists {include}, which is not a private header that the module "
                "includes: remove it from PRIVATE_INCLUDES.")
+
+
+def check_bounds(layers):
+    """Compares the length of each list of PRIVATE_INCLUDES with the number in BOUNDS."""
+    bounds = {name: int(bound) for name, bound in re.findall(r"^(\w+) (\d+)$", BOUNDS.read_text(), re.M)}
+    counts = {name: len(layer.private_includes) for name, layer in layers.items()}
+    for name in sorted(bounds.keys() | counts.keys()):
+        count, bound = counts.get(name, 0), bounds.get(name, 0)
+        if count > bound:
+            yield (f"The PRIVATE_INCLUDES in {layers[name].cmake_file} have grown from {bound} to {count}, "
+                   "but may only shrink: use a public header, or one for modules.")
+        elif count < bound:
+            cure = f"write \"{name} {count}\" into" if count else "remove its line from"
+            yield f"The PRIVATE_INCLUDES of {name} have shrunk from {bound} to {count}: {cure} {BOUNDS}."
 
 
 def check_applications(layers):
@@ -133,7 +148,7 @@ def main(arguments):
         return 0
     if arguments:
         sys.exit(__doc__)
-    faults = [*check_applications(layers), *check_types()]
+    faults = [*check_applications(layers), *check_bounds(layers), *check_types()]
     for layer in layers.values():
         faults += check_declarations(layer)
         if layer.folder.parent.name == "modules":
