@@ -35,7 +35,7 @@ PulseOptions OptionsOf(const Introduction& peer, Side side) {
 
 }  // namespace
 
-// Version 1: troupe 1.0. Every 1.x keeps speaking it, so that older clients go on working.
+// Version 1: troupe 1.0. docs/formats.md says when a version is added or dropped.
 LinkVersions SpokenLinkVersions() { return {.lowest = 1, .highest = 1}; }
 
 void Encode(const Introduction& from, wire::Hello::Builder out) {

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Bag: tasks that the nodes and volunteers of a cluster run. Each task gets exactly one result.
 //

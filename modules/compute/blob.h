@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Blob: names immutable bytes that the cluster stores. SharedBytes: bytes in this process's memory.
 //

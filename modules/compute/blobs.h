@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Blobs: stores immutable bytes in the cluster, and reads them from anywhere.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Files: gives names to data of any size that the cluster keeps on its disks.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // MapFile: reads data by its path, for example from a mount of NFS, Lustre, GlusterFS or HDFS.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // MapReduce: counts, groups or sorts large data on all nodes, and survives the death of a node.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // FoldingJob and GroupingJob: the base classes for the functions of a MapReduce job (map_reduce.h).
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Pairs: the keys and values that a MapReduce job (map_reduce.h) has stored in a blob.
 //

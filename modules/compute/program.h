@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Program: a node that also stores blobs, and runs the ranks of teams and the tasks of bags.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Rank: one of the processes of a team. It saves steps, calls actors, and uses blobs.
 //

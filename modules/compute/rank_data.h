@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // The types by which checkpoints (rank.h) and tasks (task_function.h) take their data.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // SharedDirs: the directories whose files a caller may name, for example as the input of a
 // MapReduce job. All other files of the machine are out of a caller's reach.

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // TaskFunction: the function that runs one task of a bag (bag.h). TaskContext: what it may use.
 //

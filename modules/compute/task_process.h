@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // TaskProcess: runs tasks in another process, so that a task that crashes cannot end its worker.
 //

@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Team: starts the ranks of a parallel program in the cluster, and waits for their results.
 //

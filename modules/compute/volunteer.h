@@ -1,4 +1,4 @@
-// Preview: the module compute may change its API and formats within 1.x.
+// Preview: the module compute may change its API in a later release.
 //
 // Volunteer: runs tasks of a cluster's bags without being one of its nodes.
 //
