@@ -638,13 +638,12 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
   if (outcast.keeps_vote() && workers_.AnyBlocked()) return;
   rejoining_ = true;
   auto& host = machine_.control();
-  auto idle =
-      outcast.kind != Outcast::Kind::kAlone
-          ? kj::evalLater([] { return true; })
-          : workers_.SumOfStatus(Worker::Admission::kTakesNone).then([](WorkerStatus&& sum) {
-              return sum.answered == 0 && sum.activations == 0 && sum.stored_actors == 0 &&
-                     sum.restoring == 0;
-            });
+  auto idle = outcast.kind != Outcast::Kind::kAlone
+                  ? kj::evalLater([] { return true; })
+                  : workers_.SumOfStatus(WorkerAdmission::kTakesNone).then([](WorkerStatus&& sum) {
+                      return sum.answered == 0 && sum.activations == 0 && sum.stored_actors == 0 &&
+                             sum.restoring == 0;
+                    });
   rejoin_ = idle.then([this, outcast, &host](bool idle) -> kj::Promise<void> {
                   if (idle && !draining_) return Rejoin(outcast).AsPromise();
                   if (outcast.kind != Outcast::Kind::kAlone) return kj::READY_NOW;
@@ -656,7 +655,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                       machine_.data_directory() == nullptr ? "" : " on an empty data directory");
                   if (membership_->notice() != notice) host.log().Error(notice);
                   membership_->SetNotice(notice);
-                  return workers_.SumOfStatus(Worker::Admission::kTakesCalls).ignoreResult();
+                  return workers_.SumOfStatus(WorkerAdmission::kTakesCalls).ignoreResult();
                 })
                 .then([this] { rejoining_ = false; })
                 .eagerlyEvaluate([this](kj::Exception&& e) {

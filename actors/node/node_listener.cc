@@ -7,6 +7,7 @@
 #include "troupe/actors/node/public_files.h"
 #include "troupe/actors/worker/arrivals.h"
 #include "troupe/actors/worker/monitors.h"
+#include "troupe/actors/worker/worker.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"

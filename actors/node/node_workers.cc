@@ -6,6 +6,7 @@
 
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/node/node_disk.h"
+#include "troupe/actors/worker/worker.h"
 
 namespace troupe {
 namespace {
@@ -159,7 +160,7 @@ kj::Promise<Sum> NodeWorkers::AddUp(std::function<Sum(Worker&)> ask, Blocked blo
   return paf.promise.then([counted] { return counted->sum; });
 }
 
-kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<Worker::Admission> admission) {
+kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<WorkerAdmission> admission) {
   return AddUp<WorkerStatus>(
       [admission](Worker& worker) {
         if (admission) worker.SetAdmission(*admission);

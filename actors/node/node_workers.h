@@ -15,13 +15,17 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "troupe/actors/node.h"
-#include "troupe/actors/worker/worker.h"
+#include "troupe/actors/state/memory_budget.h"
+#include "troupe/actors/worker/file_budget.h"
+#include "troupe/actors/worker/worker_control.h"
+#include "troupe/actors/worker/worker_status.h"
 #include "troupe/membership/map/plan.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
 
 class NodeDisk;
+class Worker;
 
 class NodeWorkers {
  public:
@@ -64,7 +68,7 @@ class NodeWorkers {
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.
-  kj::Promise<WorkerStatus> SumOfStatus(std::optional<Worker::Admission> admission = std::nullopt);
+  kj::Promise<WorkerStatus> SumOfStatus(std::optional<WorkerAdmission> admission = std::nullopt);
   // What blocks each worker, according to the Watchdog. Empty for a worker that is not blocked.
   const std::vector<std::string>& blocked() const { return blocked_; }
   void SetBlocked(size_t index, std::string why) { blocked_[index] = std::move(why); }

@@ -15,73 +15,27 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "kj/async.h"
 #include "troupe/actors/calls/router.h"
-#include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/actors/shard/local_shard.h"
 #include "troupe/actors/worker/channel_traffic.h"
 #include "troupe/actors/worker/inbound_links.h"
 #include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/replica_traffic.h"
 #include "troupe/actors/worker/ticker.h"
-#include "troupe/actors/worker/top_entry.h"
 #include "troupe/actors/worker/worker_extension.h"
 #include "troupe/actors/worker/worker_self.h"
+#include "troupe/actors/worker/worker_status.h"
 #include "troupe/membership/map/plan.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
-
-// What one worker counts, for `troupe status`.
-struct WorkerStatus {
-  uint64_t activations = 0;
-  uint64_t stored_actors = 0;
-  uint64_t serving = 0;    // Primaries that have begun to serve.
-  uint64_t restoring = 0;  // Replicas whose data on disk is still being read.
-  uint64_t closed = 0;     // See LocalShard::closed().
-  uint64_t unchecked = 0;  // Primaries that wait to be compared with another replica (P3.27).
-  uint64_t set_back = 0;   // See LocalShard::lost_calls().
-  uint64_t answered = 0;
-  uint64_t suspended = 0;
-  // The first kSuspendedShown suspended actors, each with the reason.
-  std::vector<std::string> suspended_actors;
-  std::vector<StalledShard> stalled;  // Shards that have sent no answer for kStalled.
-  absl::Duration blocked;             // How long the event loop was blocked, in all.
-  CallsByMethod calls = {};
-  std::vector<LongTurn> long_turns = {};  // At most kLongTurnsShown for each worker.
-  std::vector<TopEntry> top = {};
-  LongestWait longest_wait = {};
-  std::string stuck_letters = {};                // See ShardChannels::trouble().
-  uint64_t refused_lately = 0;                   // Calls that were refused or late in the last 2 s.
-  std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
-  Tally paused_runs = {};
-  Tally dead_letters = {};
-  // The time of the newest backup that a replica on this worker knows of.
-  absl::Time last_backup = absl::UnixEpoch();
-  std::set<std::string> awaited = {};  // The nodes for whose replicas the `unchecked` wait.
-  uint64_t told_waiting = 0;           // One-way calls that wait in the shards of their actors.
-  uint64_t told_failures = 0;  // How many one-way calls of this worker have failed for good.
-  uint64_t failovers = 0;      // Shards that the worker has taken over from nodes that have failed.
-  Latencies flushes = {};      // See WorkerSelf::flushes.
-
-  void Add(const WorkerStatus& more);
-  // Returns what is wrong for callers, each as a sentence without a full stop.
-  std::vector<std::string> Notices() const;
-};
-inline constexpr absl::Duration kStalled = absl::Seconds(1);
-// A shard that has not begun to serve calls, for example after a restart, is reported as stalled
-// after this time, which is shorter than kStalled.
-inline constexpr absl::Duration kStartsSlowly = absl::Milliseconds(200);
-inline constexpr size_t kSuspendedShown = 16;
-inline constexpr size_t kLongTurnsShown = 16;
 
 class Worker final : public WorkerBody,
                      private LinkPool::Watcher,
@@ -129,10 +83,7 @@ class Worker final : public WorkerBody,
   uint64_t SumOfImageBytes() const { return local_shards_.SumOfImageBytes(); }
 
   WorkerStatus status() const;
-  // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
-  // node.
-  enum class Admission : uint8_t { kTakesCalls, kTakesNone };
-  void SetAdmission(Admission admission) { admission_ = admission; }
+  void SetAdmission(WorkerAdmission admission) { admission_ = admission; }
   // Used by tests and checks: passes every replica on this worker to `look`.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
   kj::Own<CallOrigin> origin() override { return Share(own_origin_); }  // See own_origin.h.
@@ -219,7 +170,7 @@ class Worker final : public WorkerBody,
   std::vector<std::shared_ptr<WorkerExtension>> extensions_;
   absl::flat_hash_map<const Module*, WorkerExtension*> extension_of_;
   std::vector<WorkerExtension*> turn_watchers_;
-  Admission admission_ = Admission::kTakesCalls;
+  WorkerAdmission admission_ = WorkerAdmission::kTakesCalls;
   // CountRefused() at the beginnings of the last two seconds.
   struct {
     uint64_t older = 0, newer = 0;
