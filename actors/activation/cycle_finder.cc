@@ -17,7 +17,7 @@ namespace {
 
 // Most waits end by themselves before the first search. A cycle is found soon after its last call
 // has arrived, so the later searches only make up for questions that were lost.
-constexpr Backoff kSearchAgain{absl::Milliseconds(200), absl::Seconds(8)};
+constexpr Backoff kSearchPauses{absl::Milliseconds(200), absl::Seconds(8)};
 // An actor with thousands of callers searches more rarely, so that it does not add to their load.
 constexpr absl::Duration kPausePerQuestion = absl::Milliseconds(2);
 constexpr absl::Duration kQuestionLimit = absl::Seconds(1);
@@ -39,15 +39,15 @@ void CycleFinder::Look(absl::Time now, const Holdup& holdup) {
   const Holdup before = std::exchange(seen_, holdup);
   if (holdup.turn != before.turn || !holdup.waits_for_others) next_ = absl::InfiniteFuture();
   if (holdup.calls != before.calls || next_ == absl::InfiniteFuture()) {
-    pause_ = kSearchAgain.min;
+    pause_ = kSearchPauses.min;
     next_ = std::min(next_, now + pause_);
   }
   if (now < next_) return;
   if (searching_ || now < not_before_) {
-    next_ = std::max(not_before_, now + kSearchAgain.min);
+    next_ = std::max(not_before_, now + kSearchPauses.min);
     return;
   }
-  next_ = now + (pause_ = kSearchAgain.Next(pause_));
+  next_ = now + (pause_ = kSearchPauses.Next(pause_));
   search_.emplace(Search(holdup.turn));
 }
 

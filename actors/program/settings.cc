@@ -37,7 +37,7 @@ std::vector<std::string> Split(const std::string& list) {
   return items;
 }
 
-std::string Quoted(const std::string& text) {
+std::string TomlString(const std::string& text) {
   std::string out = "\"";
   for (char c : text) {
     if (c == '"' || c == '\\') out += '\\';
@@ -52,13 +52,13 @@ std::string AsToml(const Setting& setting) {
     case SettingKind::kNumber:
       return setting.value;
     case SettingKind::kText:
-      return Quoted(setting.value);
+      return TomlString(setting.value);
     case SettingKind::kList:
       break;
   }
   std::string out;
   for (const auto& item : Split(setting.value)) {
-    absl::StrAppend(&out, out.empty() ? "" : ", ", Quoted(item));
+    absl::StrAppend(&out, out.empty() ? "" : ", ", TomlString(item));
   }
   return absl::StrCat("[", out, "]");
 }
@@ -66,9 +66,9 @@ std::string AsToml(const Setting& setting) {
 // Builds the command-line parser. It has one flag for each setting, and calls `take` with the
 // setting's name and value when it reads such a flag. It also has --print-config, which sets
 // `print` to true.
-Flags FlagsOf(const std::vector<Setting>& settings,
-              const std::function<absl::Status(const std::string&, const std::string&)>& take,
-              bool& print) {
+Flags ParserOf(const std::vector<Setting>& settings,
+               const std::function<absl::Status(const std::string&, const std::string&)>& take,
+               bool& print) {
   Flags flags;
   for (const auto& setting : settings) {
     const SettingInfo& info = setting.info;
@@ -168,7 +168,7 @@ absl::Status Settings::TakeFlags(const std::vector<std::string>& arguments) {
     return Set(setting, std::move(value), SettingOrigin::kFlag, absl::StrCat("flag --", name));
   };
   bool print = false;
-  absl::Status taken = FlagsOf(settings_, take, print).Read(arguments);
+  absl::Status taken = ParserOf(settings_, take, print).Read(arguments);
   if (print) request_ = Request::kPrint;
   return taken;
 }
@@ -295,7 +295,7 @@ std::string Settings::Help(std::string_view program) const {
                   has_file ? "else from the file that --config names (data-dir = \"X\"), " : "",
                   "else it has its default, in brackets.\n\n");
   bool print = false;
-  return out + FlagsOf(settings_, nullptr, print).Help();
+  return out + ParserOf(settings_, nullptr, print).Help();
 }
 
 }  // namespace troupe

@@ -34,7 +34,7 @@ struct ReplicaHead {
   uint32_t has_cold_actors;  // If set, a start need not try to read all images.
 };
 
-ReplicaHead HeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
+ReplicaHead ReplicaHeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
   return {sequence,           write.lineage, write.position,       write.mark,
           write.listed_since, shard,         write.has_cold_actors};
 }
@@ -306,12 +306,12 @@ ReadImages ShardRecords::Read(RecordReader& records, const DiskRead& read) const
 }
 
 void ShardRecords::WriteEntry(uint64_t sequence, const DiskWrite& write, std::string& log) const {
-  AppendEntry(HeadOf(shard_, sequence, write), write.updates.bytes(), log);
+  AppendEntry(ReplicaHeadOf(shard_, sequence, write), write.updates.bytes(), log);
 }
 
 void ShardRecords::WriteCheckpoint(uint64_t sequence, const DiskWrite& write,
                                    std::vector<RecordChange>& changes) const {
-  changes.push_back(HeadRecord(HeadOf(shard_, sequence, write)));
+  changes.push_back(HeadRecord(ReplicaHeadOf(shard_, sequence, write)));
   changes.push_back(PutRecord{PrefixOf(shard_) + kCarried, std::string(write.updates.bytes())});
   for (const ActorUpdate& image : write.images) changes.push_back(RecordOf(shard_, kImage, image));
   for (const ActorId& actor : write.erased)
@@ -321,7 +321,7 @@ void ShardRecords::WriteCheckpoint(uint64_t sequence, const DiskWrite& write,
 }
 
 void ShardRecords::EraseCheckpoint(uint64_t sequence, std::vector<RecordChange>& changes) const {
-  changes.push_back(HeadRecord(HeadOf(shard_, sequence, {})));
+  changes.push_back(HeadRecord(ReplicaHeadOf(shard_, sequence, {})));
   changes.push_back(EraseRecords{PrefixOf(shard_), PrefixOf(shard_ + 1)});
 }
 

@@ -35,7 +35,7 @@ const uint8_t* Raw(std::span<const std::byte> bytes) {
 
 // Makes the nonce from the message counter alone. It need not include the salt: the key is derived
 // from the salt, so processes with different salts never share a key.
-Nonce NonceOf(const uint8_t* head) {
+Nonce NonceInHead(const uint8_t* head) {
   Nonce nonce = {};
   std::memcpy(nonce.data() + 4, head + kMark.size() + kSaltBytes, 8);
   return nonce;
@@ -113,7 +113,7 @@ std::vector<std::byte> GossipSeal::Seal(Carrier carrier, std::span<const std::by
   PutNumber(salt_.lo, head + kMark.size() + 8);
   PutNumber(counter_++, head + kMark.size() + kSaltBytes);
   const std::string bound = Bound(carrier, std::span(sealed).first(kHeadBytes));
-  if (!Pass(Way::kSeal, own_key_, NonceOf(head), bound, plain, sealed.data() + kHeadBytes,
+  if (!Pass(Way::kSeal, own_key_, NonceInHead(head), bound, plain, sealed.data() + kHeadBytes,
             head + sealed.size() - kTagBytes)) {
     return {};
   }
@@ -141,7 +141,8 @@ absl::StatusOr<std::vector<std::byte>> GossipSeal::Open(Carrier carrier,
   std::vector<std::byte> plain(sealed.size());
   for (const GossipKey& key : keys_.keys()) {
     const GossipKey derived = Derive(key, Raw(bytes) + kMark.size());
-    if (!Pass(Way::kOpen, derived, NonceOf(Raw(bytes)), bound, sealed, plain.data(), tag.data())) {
+    if (!Pass(Way::kOpen, derived, NonceInHead(Raw(bytes)), bound, sealed, plain.data(),
+              tag.data())) {
       continue;
     }
     ++counters_.opened;

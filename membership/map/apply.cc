@@ -543,7 +543,7 @@ Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
 
 // Returns true if the cluster has recovered from all bugs: each node that a bug has taken down is
 // back or removed, and the shards and the voters are as complete as if no node were down.
-bool IsWhole(const ClusterState& state) {
+bool HasRecovered(const ClusterState& state) {
   for (const Bug& bug : state.bugs) {
     const NodeEntry* node = bug.repaired ? nullptr : state.FindNode(bug.node);
     if (node != nullptr && node->state == NodeState::kDown) return false;
@@ -591,7 +591,7 @@ void DropOldBugs(std::vector<Bug>& bugs) {
 
 // Sets Bug::repaired once the cluster has all its replicas and voters again.
 void NoteRepairs(ClusterState& state) {
-  if (std::ranges::all_of(state.bugs, &Bug::repaired) || !IsWhole(state)) return;
+  if (std::ranges::all_of(state.bugs, &Bug::repaired) || !HasRecovered(state)) return;
   for (Bug& bug : state.bugs) bug.repaired = true;
 }
 

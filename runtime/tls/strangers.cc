@@ -12,9 +12,9 @@ namespace {
 constexpr auto kStrangerWaitLimit = 5 * kj::SECONDS;
 constexpr size_t kStrangerValueBytesMax = 512;
 
-class ThrottledSink final : public LogSink {
+class StrangersSink final : public LogSink {
  public:
-  explicit ThrottledSink(Host& host)
+  explicit StrangersSink(Host& host)
       : host_(host), throttles_(SecurityOf(host) ? SecurityOf(host)->log_lines : simulated_) {}
   const Log log{*this, ""};
 
@@ -61,6 +61,6 @@ kj::Promise<Encrypted> EncryptForAnyone(Host& host, kj::Own<kj::AsyncIoStream> s
                          : real->Encrypt(kj::mv(stream), TlsRole::kAcceptsAnyone);
 }
 
-const Log& StrangerLog(Host& host) { return host.services().Get<ThrottledSink>(host).log; }
+const Log& StrangerLog(Host& host) { return host.services().Get<StrangersSink>(host).log; }
 
 }  // namespace troupe
