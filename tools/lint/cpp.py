@@ -1,0 +1,141 @@
+"""The checks of C++: clang-tidy for each new file, and the compiler for each other changed one.
+
+Both read the file by itself, so both notice a missing include.
+"""
+import re
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from cache import Cache, digest, key_of
+from preset import CheckPreset, Command, real_path
+from runner import HERE, Check, Runner, faults_of, output_of, run, say, version_of
+from tree import HEADER_SUFFIXES, Language, Tree
+
+TIDY_CONFIG = HERE / "clang-tidy.yaml"
+COMPAT = Path("tools/cmake/compat")
+PACKAGES = Path("/var/lib/dpkg/status")  # Changes with each compiler, tool and system header.
+REMARK = re.compile(r"^(?=\S.*:\d+:\d+: warning: )", re.M)
+NO_TARGET = ("No target of the preset `check` compiles or includes this file, so its options are unknown. Add it to "
+             "a target. If only a script or another project builds it, add an OBJECT library under if(TROUPE_CHECK).")
+
+
+@cache
+def compat_options() -> list[str]:
+    """clang needs a replacement for one header of Cap'n Proto 0.9."""
+    is_old = COMPAT.is_dir() and output_of(["pkg-config", "--modversion", "capnp"]).startswith("0.")
+    return [f"-I{COMPAT.absolute()}"] if is_old else []
+
+
+@dataclass(frozen=True)
+class Compilation:
+    """Checks a file with the preset's compiler, and with its precompiled header to save time."""
+
+    path: Path
+    command: Command
+
+    def title(self) -> str:
+        return f"compiler {self.path}"
+
+    def words(self) -> list[str]:
+        return [version_of(self.command.compiler), *self.compiler_line()]
+
+    def compiler_line(self) -> list[str]:
+        first = ["-include", self.command.precompiled] if self.command.precompiled else []
+        as_header = ["-xc++", "/dev/null", "-include"] if self.path.suffix in HEADER_SUFFIXES else []
+        return [self.command.compiler, *self.command.options, *first, *as_header, str(self.path.absolute())]
+
+    def find_faults(self) -> str:
+        return faults_of([*self.compiler_line(), "-fsyntax-only"])
+
+
+@dataclass(frozen=True)
+class Tidying:
+    """Checks a file with clang-tidy, which can read neither the precompiled headers nor all options of g++."""
+
+    path: Path
+    command: Command
+    clang: str  # The major version.
+
+    def title(self) -> str:
+        return f"clang-tidy {self.path}"
+
+    def words(self) -> list[str]:
+        return [version_of(f"clang-tidy-{self.clang}"), digest(TIDY_CONFIG), *self.compiler_line()]
+
+    def options(self) -> list[str]:
+        language = "c" if self.path.suffix == ".c" else "c++"
+        known = [option for option in self.command.options if not option.startswith(("-W", "-f", "-m", "-B", "--"))]
+        return [*compat_options(), *known, "-w", f"-x{language}"]
+
+    def compiler_line(self) -> list[str]:
+        return [f"clang-{self.clang}", *self.options(), str(self.path.absolute())]
+
+    def find_faults(self) -> str:
+        status, output = run([f"clang-tidy-{self.clang}", "--quiet", f"--config-file={TIDY_CONFIG}",
+                              str(self.path.absolute()), "--", *self.options()])
+        if status:
+            return output or f"clang-tidy ended with status {status}"
+        # clang-tidy also shows a remark about another file, if one of its notes points into this one.
+        return "".join(remark for remark in REMARK.split(output) if remark.startswith(f"{self.path.absolute()}:"))
+
+
+def check_of(unit: Compilation | Tidying, results: Cache) -> Check:
+    """Finds out which files the unit reads.
+
+    The list of the last time is still right if the unit has passed with just these files as they are
+    now. Only otherwise is the preprocessor asked.
+    """
+    def check_with(names: list[str]) -> Check:
+        return Check(unit.title(), unit.words(), [Path(name) for name in names], unit.find_faults)
+
+    list_key = key_of(["inputs", *unit.words()])
+    names = results.get(list_key)
+    if names and results.has(check_with(names).key()):
+        return check_with(names)
+    status, rule = run([*unit.compiler_line(), "-M", "-MT", "inputs", "-w"])
+    if status:
+        return Check(unit.title(), [], [], lambda: rule or f"the preprocessor ended with status {status}")
+    words = re.findall(r"(?:\\ |\S)+", rule.replace("\\\n", " "))[1:]
+    names = sorted({str(real_path(re.sub(r"\\([ #])|\$(\$)", r"\1\2", word))) for word in words} - {"/dev/null"})
+    results.put(list_key, names)
+    return check_with(names)
+
+
+def key_of_all(tree: Tree, clang: str) -> str:
+    """Returns a hash of everything that can change a result for C++, which is known without a build."""
+    inputs = [path for path, language in sorted(tree.files.items())
+              if language == Language.CPP or path.suffix in (".capnp", ".cmake", ".in", ".inc")
+              or path.name in ("CMakeLists.txt", "CMakePresets.json")]
+    roles = [f"{path} {path in tree.new}" for path in tree.all_in(Language.CPP) if path in tree.changed]
+    own = [digest(path) for path in (*sorted(HERE.glob("*.py")), TIDY_CONFIG)]
+    return key_of([clang, *roles, *own], [*inputs, PACKAGES])
+
+
+def check_cpp(tree: Tree, clang: str, runner: Runner) -> None:
+    paths = [path for path in tree.all_in(Language.CPP) if path in tree.changed]
+    key, failed_before = key_of_all(tree, clang), runner.failed
+    if not paths or runner.cache.has(key):
+        runner.cached += len(paths)
+        return
+    preset = CheckPreset(runner.jobs)
+    units: list[Compilation | Tidying] = []
+    for path in paths:
+        command = preset.command_for(path)
+        if command:
+            units.append(Tidying(path, command, clang) if path in tree.new else Compilation(path, command))
+        elif path in tree.new:
+            runner.fail(f"clang-tidy {path}", NO_TARGET)
+        else:
+            say(f"left out {path}: it is older, and in no target of the preset `check`")
+    say(f"preparing the headers for {len(units)} C++ files")
+    preset.generate_headers(unit.command for unit in units)
+    with ThreadPoolExecutor(runner.jobs) as pool:
+        unit_of = {unit.title(): unit for unit in units}
+        checks = runner.not_cached(pool.map(lambda unit: check_of(unit, runner.cache), units))
+    to_run = [unit_of[check.title] for check in checks]
+    preset.precompile_headers(unit.command for unit in to_run if isinstance(unit, Compilation))
+    runner.run(checks)
+    if runner.failed == failed_before and key_of_all(tree, clang) == key:
+        runner.cache.put(key)
