@@ -1,9 +1,8 @@
 # The checks of clang-tidy for new C++ files. These are left out:
 # - easily-swappable-parameters, narrowing-conversions, implicit-widening-of-multiplication-result
 #   and enum-size speak of most ordinary code.
-# - exception-escape speaks of each main() and each coroutine.
+# - exception-escape speaks of each main() that lets an exception end the program.
 # - unchecked-optional-access does not know KJ_REQUIRE, and may not end on a long function.
-# - unnecessary-value-param asks for references, which may dangle in a coroutine.
 Checks: >
   -*,
   bugprone-*,
@@ -14,7 +13,6 @@ Checks: >
   -bugprone-unchecked-optional-access,
   performance-*,
   -performance-enum-size,
-  -performance-unnecessary-value-param,
   readability-function-cognitive-complexity
 CheckOptions:
   readability-function-cognitive-complexity.Threshold: 25

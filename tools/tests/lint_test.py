@@ -147,7 +147,7 @@ class LintTest(ProjectTest):
             "layer/new.h": GOOD_CPP["layer/new.h"] + BAD_CPP.format("NewHalf"),
             "layer/new.cc": GOOD_CPP["layer/new.cc"],
             "layer/tests/deep_test.cc": nested,
-            "layer/slow.cc": "struct Slow { Slow(Slow&&) {} };\n",
+            "layer/slow.cc": "struct Big { Big(const Big&); int size; };\nint SizeOf(Big big) { return big.size; }\n",
             "layer/lacks.cc": "Size lacks;\n",
             "layer/leans.h": "#pragma once\nSize Leans();\n",
             "layer/old.cc": CPP["layer/old.cc"] + "Made made;\n",
@@ -157,7 +157,7 @@ class LintTest(ProjectTest):
                         "layer/new.h", "layer/tests/deep_test.cc", "layer/slow.cc", "layer/lacks.cc",
                         "layer/unused.h", "stray.cc"))])
         for fault in (r"new.h:5:.*bugprone-integer-division", r"deep_test.cc:1:.*cognitive-complexity",
-                      r"slow.cc:1:.*performance-noexcept-move", r"lacks.cc:1:.*Size", r"leans.h:2:.*Size",
+                      r"slow.cc:2:.*performance-unnecessary-value", r"lacks.cc:1:.*Size", r"leans.h:2:.*Size",
                       r"old.cc:5:.*Made", r"stray.cc\nNo target", r"unused.h\nNo target"):
             self.assertRegex(self.output, fault)
         self.assertNotRegex(self.output, r"old\.h:\d+:\d+: warning")
