@@ -37,12 +37,10 @@ endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)
   if(CCACHE)
-    # Without this sloppiness ccache keeps nothing that was compiled with precompiled headers.
-    set(CMAKE_CXX_COMPILER_LAUNCHER
-      env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/tools/cmake/cached.sh ${PROJECT_SOURCE_DIR} ${CCACHE})
     if(TROUPE_CHECK)
       # ccache then does not run the preprocessor first, which would be a large part of a check.
-      list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_DEPEND=1)
+      list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1)
     endif()
   endif()
 endif()

@@ -266,6 +266,11 @@ int main(int argc, char** argv) {
   auto words = ReadWords(options.files);
   if (!words.ok()) Die(std::string(words.status().message()), 2);
   if (words->empty()) Die("there are no words in the files given", 2);
+#ifndef __OPTIMIZE__
+  std::printf(
+      "This build is not optimised, because that compiles much sooner. It is several times slower\n"
+      "than troupe is. After `./dev build`, the demo uses the optimised build.\n\n");
+#endif
   const auto binary =
       std::filesystem::canonical("/proc/self/exe").parent_path() / "troupe-wordcount";
   char directory[] = "/tmp/troupe-demo-XXXXXX";

@@ -11,9 +11,6 @@ troupe_precompiled_headers(troupe_precompiled_sim_test
 target_link_libraries(troupe_precompiled_sim_test PRIVATE troupe::storm GTest::gmock)
 target_compile_options(troupe_precompiled_sim_test PRIVATE ${TROUPE_TEST_OPTIONS})
 
-# ccache would keep the old result when only a comment changes, and `#pragma once` would then take
-# the changed header for another one.
-set_target_properties(troupe_precompiled_sim_test PROPERTIES CXX_COMPILER_LAUNCHER "")
 troupe_cluster_tests(sim)
 # The longest simulations start first, so that none runs alone at the end.
 set_tests_properties(sim_return_test sim_seeds_test sim_handover_test PROPERTIES COST 200)

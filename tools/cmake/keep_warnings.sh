@@ -1,6 +1,6 @@
 #!/bin/sh
 # keep_warnings.sh COMMAND...: runs the compiler command, and keeps its messages beside the object
-# file, in OBJECT.warnings. `./dev check` fails if one of these files is not empty. So it needs no
+# file, in OBJECT.warnings. `./dev lint` fails if one of these files is not empty. So it needs no
 # second build with -Werror, and a warning does not stop other builds.
 set -u
 
@@ -9,9 +9,6 @@ for argument; do
   [ "$previous" != -o ] || object=$argument
   previous=$argument
 done
-# If an old precompiled header is still there, ccache looks at it and not at the changed headers.
-# It may then return a precompiled header of other sources.
-case $object in *.gch) rm -f "$object" ;; esac
 "$@" 2>"$object.warnings"
 status=$?
 [ ! -s "$object.warnings" ] || cat "$object.warnings" >&2

@@ -7,6 +7,8 @@ target_compile_options(troupe_flags INTERFACE -Wall -Wextra -Wpedantic)
 # variables of their thread, which is safe only with this model.
 target_compile_options(troupe_flags INTERFACE
   -fPIC -fno-semantic-interposition -ftls-model=initial-exec)
+# Keeps the place of this clone out of __FILE__, so that all clones compile to the same (cached.sh).
+target_compile_options(troupe_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # Replaces a header of Cap'n Proto 0.9 that newer compilers reject: see compat/kj/string.h.
 if(CapnProto_VERSION VERSION_LESS 1.0 AND
    (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
@@ -80,6 +82,10 @@ if(TROUPE_UNROLLS_SMALL_LOOPS)
   set(TROUPE_IMPLIED_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
 
+# A whole library as one unit takes the least time from nothing, and the most after an edit. The gate
+# builds the core in this way, too, so no two sources of a layer may define the same private name.
+set(TROUPE_ONE_UNIT "" CACHE STRING "The layers that are compiled as one unit each, such as rpc;actors")
+
 # Lets a large `target` join the sources of each folder, so that their templates are compiled once.
 # Further arguments name folders whose code no call passes. They are compiled with -Os, which takes
 # a fifth less time than -O2, although it cannot use the precompiled header.
@@ -151,7 +157,11 @@ function(troupe_layer name)
     troupe_schema(troupe_${name} ${ARG_ACTORS})
   endif()
   troupe_generate_early(troupe_${name})
-  troupe_join_by_folder(troupe_${name} ${ARG_COLD})
+  if(name IN_LIST TROUPE_ONE_UNIT)
+    set_target_properties(troupe_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  else()
+    troupe_join_by_folder(troupe_${name} ${ARG_COLD})
+  endif()
   if(TROUPE_INSTALL)
     set(declared ${ARG_HEADERS} ${ARG_MODULE_HEADERS})
     troupe_install_layer(${name} ${root} "${declared}" ${schemas})
