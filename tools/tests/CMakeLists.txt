@@ -51,6 +51,14 @@ troupe_test_node(troupe-test-keeper SOURCES versions/keeper.cc
           troupe::state_map troupe::transactions troupe::watches troupe::workflows)
 troupe_schema(troupe-test-keeper versions/keeper.capnp)
 troupe_script_test(versions_released_test versions/released_test.sh troupe troupe-test-keeper)
+troupe_test_node(troupe-test-teller SOURCES versions/teller.cc
+  DEPENDS troupe::disk troupe::fetch troupe::http troupe::ops troupe::queries
+          troupe::reminders troupe::transactions troupe::workflows ${CMAKE_DL_LIBS})
+troupe_schema(troupe-test-teller versions/teller.capnp)
+if(PYTHON3)
+  troupe_script_test(versions_released_cluster_test versions/released_cluster_test.sh
+    troupe troupe-test-teller)
+endif()
 troupe_add_test(versions_patch_test COMMAND ${here}/versions/patch_test.sh)
 troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount)
 troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)

@@ -1,12 +1,13 @@
 # shellcheck shell=bash
-# Sourced by the scripts of this folder: starts and stops nodes of troupe-test-keeper. A BIN is a
-# folder with that program and the command `troupe`, both of one version.
+# Sourced by the scripts of this folder: starts and stops nodes of troupe-test-keeper, or of
+# another `program`. A BIN is a folder with that program and the command `troupe`, of one version.
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 declare -A pids
 source "$here/../../../tests/work_directory.sh"
 set -o errtrace
 trap 'tail -n 15 "$work"/*.log >&2' ERR
 
+program=troupe-test-keeper
 port=$((12000 + $$ % 500 * 4))
 address_of() { echo "127.0.0.1:$((port + ${1#n}))"; }
 
@@ -17,13 +18,14 @@ use_nodes() {
   export TROUPE_NODES
 }
 
-node() {  # BIN NAME: replaces this shell by the node, which ends after $limit seconds if that is set
-  exec ${limit:+timeout $limit} env -u TROUPE_NODES "$1/troupe-test-keeper" --name "$2" \
+# node BIN NAME [FLAG...]: replaces this shell by the node. It ends after $limit seconds, if set.
+node() {
+  exec ${limit:+timeout $limit} env -u TROUPE_NODES "$1/$program" --name "$2" \
     --listen "$(address_of "$2")" --join "$TROUPE_NODES" --expect "$node_count" \
-    --data-dir "$work/$2" --shards 4 --workers 2
+    --data-dir "$work/$2" --shards 4 --workers 2 "${@:3}"
 }
 
-start() {  # BIN NAME
+start() {  # BIN NAME [FLAG...]
   node "$@" >>"$work/$2.log" 2>&1 &
   pids[$2]=$!
 }
@@ -65,4 +67,13 @@ refused() {
     echo "expected that '${*:2}' fails with: $1" >&2
     return 1
   fi
+}
+
+# pack ARCHIVE FOLDER...: stores these folders of $work. RocksDB's files LOG name this machine, and
+# are only for people.
+pack() {
+  rm -f "$work"/n?/.ballast "$work"/n?/records/LOG*
+  mkdir -p "$(dirname "$1")"
+  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -cJf "$@"
+  echo "wrote $1"
 }

@@ -1,29 +1,34 @@
 #!/usr/bin/env bash
-# record.sh BIN: stores a data directory and two backups, written by the programs in BIN, as
-# released/VERSION.tar.xz. Every later version must read them (released_test.sh). So run this once
-# for each release, as `./dev versions record`, and never again for a version that is out.
+# record.sh BIN: stores data that the programs in BIN write, which every later version must read:
+#
+#   released/VERSION.tar.xz           one node, with data of all modules (released_test.sh)
+#   released/cluster/VERSION.tar.xz   three nodes, killed amid open work (released_cluster_test.sh)
+#
+# Run this once for each release, as `./dev versions record`. It never replaces an archive.
 set -euo pipefail
 bin=$(readlink -f "$1")
-source "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
+here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
+version=$("$bin/troupe" --version | cut -d' ' -f2)
 
-use_nodes 1
-start "$bin" n1
-await_health "$bin"
+# Runs a command with its own network and host name, which RocksDB writes into its files.
+apart() {
+  unshare --map-root-user --net --uts \
+    sh -ec 'ip link set lo up; hostname localhost; exec "$@"' sh "$@"
+}
 
-# The data named "early" is in the record store and the full backup. That named "late" is only in
-# the write-ahead log and the backup of changes.
-fill "$bin" early
-first_log=$(find "$work/n1/log" -type f | sort | head -n 1)
-keeper "$bin" churn
-await "a checkpoint" test ! -e "$first_log"
-"$bin/troupe" backup "$work/backups" &>"$work/backup.log"
-fill "$bin" late
-"$bin/troupe" backup "$work/backups" &>"$work/backup.log"
-stop KILL n1
+recorded=0
+record() {  # ARCHIVE COMMAND...
+  if [[ -e $1 ]]; then
+    echo "$1 exists, and must not be recorded again" >&2
+  else
+    apart "${@:2}" "$bin" "$1"
+    ((++recorded))
+  fi
+}
 
-# RocksDB's files LOG name this machine, and are only for people.
-rm -f "$work"/n1/.ballast "$work"/n1/records/LOG*
-archive=$here/released/$("$bin/troupe" --version | cut -d' ' -f2).tar.xz
-mkdir -p "$here/released"
-tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -cJf "$archive" n1 backups
-echo "wrote $archive"
+record "$here/released/$version.tar.xz" "$here/record_node.sh"
+# The clock is set back, so that the test finds all waits and locks overdue, whenever it runs and
+# even on a machine whose clock is behind this one's.
+record "$here/released/cluster/$version.tar.xz" \
+  env DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 faketime -f -10y "$here/record_cluster.sh"
+((recorded > 0))
