@@ -45,6 +45,8 @@ void EncodeFailure(const kj::Exception& exception, wire::Failure::Builder out) {
   out.setText(kj::StringPtr(words.c_str(), words.size()));
   out.setByTroupe(!IsFromCallee(exception));
   out.setCode(static_cast<uint16_t>(ErrorCodeOf(exception)));
+  out.setIsBug(IsBug(exception));
+  out.setIsAfterEffect(IsAfterEffect(exception));
   if (const auto value = internal::FindValue(exception)) {
     out.setDeclared(value->id);
     out.setValue(kj::arrayPtr(value->message.data(), value->message.size()).asBytes());
@@ -64,8 +66,10 @@ void EncodeFailure(const kj::Exception& exception, wire::Failure::Builder out) {
 kj::Exception DecodeFailure(wire::Failure::Reader in) {
   const std::string_view text(in.getText().begin(), in.getText().size());
   auto make = [&](Type type) {
-    return in.getByTroupe() ? TroupeError(type, text, ErrorCode{in.getCode()})
-                            : CalleeError(type, text);
+    kj::Exception plain = in.getByTroupe() ? TroupeError(type, text, ErrorCode{in.getCode()})
+                                           : CalleeError(type, text);
+    kj::Exception judged = in.getIsBug() ? AsBug(plain) : kj::mv(plain);
+    return in.getIsAfterEffect() ? AsAfterEffect(judged) : kj::mv(judged);
   };
   switch (in.getKind()) {
     case wire::Failure::Kind::OVERLOADED:

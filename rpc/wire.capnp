@@ -133,6 +133,8 @@ struct Failure {
   code @3 :UInt16;    # An ErrorCode (rpc/status.h). 0 unless `byTroupe` is set.
   declared @4 :UInt64;  # If the schema declares the error ($Troupe.throws): the id of its struct,
   value @5 :Data;       # and a message with that struct.
+  isBug @6 :Bool;        # The method has thrown something that is no troupe::Error.
+  isAfterEffect @7 :Bool;  # The method had had an effect, which another call would repeat.
 
   enum Kind {
     failed @0;         # The actor's own error, or a mistake of the caller: do not retry.

@@ -21,6 +21,12 @@ const kj::Exception::Context* ContextWithValue(const kj::Exception& error) {
   return context;
 }
 
+const internal::ErrorClass& ClassOf(const kj::Exception& error) {
+  const auto* context = ContextWithValue(error);
+  return context == nullptr ? kUnknownClass
+                            : *reinterpret_cast<const internal::ErrorClass*>(context->file);
+}
+
 static_assert(static_cast<ErrorKind>(kj::Exception::Type::FAILED) == ErrorKind::kFailed &&
               static_cast<ErrorKind>(kj::Exception::Type::OVERLOADED) == ErrorKind::kOverloaded &&
               static_cast<ErrorKind>(kj::Exception::Type::DISCONNECTED) ==
@@ -38,6 +44,7 @@ Error::Error(ErrorKind kind, std::string_view message, std::source_location at)
 const char* Error::what() const noexcept { return internal::MessageOf(*this).data(); }
 ErrorCode Error::code() const { return ErrorCodeOf(*this); }
 bool Error::from_callee() const { return IsFromCallee(*this); }
+bool Error::is_bug() const { return IsBug(*this); }
 
 std::string_view internal::MessageOf(const kj::Exception& error) {
   std::string_view message(error.getDescription().cStr(), error.getDescription().size());
@@ -64,11 +71,10 @@ std::optional<internal::ErrorValue> internal::FindValue(const kj::Exception& err
   return ErrorValue{id, {bytes.begin(), bytes.end()}};
 }
 
+bool internal::IsCancellation(const kj::Exception& error) { return ClassOf(error).is_cancellation; }
+
 void Throw(const kj::Exception& error) {
-  if (const auto* context = ContextWithValue(error)) {
-    const auto raise = reinterpret_cast<const internal::ErrorClass*>(context->file)->raise;
-    if (raise != nullptr) raise(error);
-  }
+  if (const auto raise = ClassOf(error).raise) raise(error);
   throw Error(kj::cp(error));
 }
 

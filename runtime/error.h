@@ -10,7 +10,7 @@
 //
 // Whatever troupe throws at your code is an Error, and the errors that a schema declares derive
 // from it (declared_error.h). If a method throws any other std::exception, its caller gets an Error
-// with the same what(). docs/errors.md lists the errors of troupe itself.
+// with the same what(), which is_bug(). docs/errors.md lists the errors of troupe itself.
 //
 // A plain value, which may go to another thread.
 #pragma once
@@ -81,6 +81,9 @@ class Error : public kj::Exception, public std::exception {
   // the error, even if the method got it from a nested call and only passed it on. After false, the
   // code or the message tells whether the method ran (docs/errors.md).
   bool from_callee() const;
+  // Returns true if the error was thrown as something else than an Error, such as a
+  // std::out_of_range. Nobody has meant it as an outcome, so do not take it for a "no".
+  bool is_bug() const;
 };
 
 // Throws `error` as its generated class if it is a declared one, and else as an Error.
@@ -100,7 +103,9 @@ struct ErrorClass {
   char mark[16] = "declared error";
   uint64_t id = 0;                                // The id of the error's struct in the schema.
   void (*raise)(const kj::Exception&) = nullptr;  // Throws the generated class.
+  bool is_cancellation = false;                   // It is no outcome, so even Settled() throws it.
 };
+bool IsCancellation(const kj::Exception& error);
 
 inline constexpr size_t kErrorValueBytesMax = 4 << 10;
 struct ErrorValue {

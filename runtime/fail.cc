@@ -9,9 +9,27 @@ namespace {
 
 // troupe puts one of these texts into the file name field of a kj::Exception, to record where the
 // error comes from: from troupe itself, or from the called method (the callee). The line number of
-// an error of troupe is its ErrorCode.
+// such an error has its marks, and the ErrorCode if the error is troupe's.
 constexpr char kTroupe[] = "troupe";
 constexpr char kCallee[] = "callee";
+constexpr int kCodeBits = 0xFFFF, kBugMark = 1 << 16, kAfterEffectMark = 1 << 17;
+// KJ gives this file name to whatever it has caught that is no kj::Exception, and so no Error.
+constexpr char kForeignException[] = "(unknown)";
+
+int MarksOf(const kj::Exception& error) {
+  const std::string_view file = error.getFile();
+  if (file == kTroupe || file == kCallee) return error.getLine() & ~kCodeBits;
+  return file == kForeignException && error.getType() == kj::Exception::Type::FAILED ? kBugMark : 0;
+}
+
+kj::Exception WithMark(const kj::Exception& error, int mark) {
+  const std::string_view words = internal::MessageOf(error);
+  kj::Exception marked(error.getType(), IsFromCallee(error) ? kCallee : kTroupe,
+                       static_cast<int>(ErrorCodeOf(error)) | MarksOf(error) | mark,
+                       kj::heapString(words.data(), words.size()));
+  if (const auto value = internal::FindValue(error)) internal::AttachValue(marked, *value);
+  return marked;
+}
 
 }  // namespace
 
@@ -20,7 +38,15 @@ std::string Words(const kj::Exception& error) { return std::string(internal::Mes
 bool IsFromCallee(const kj::Exception& error) { return std::strcmp(error.getFile(), kTroupe) != 0; }
 
 ErrorCode ErrorCodeOf(const kj::Exception& error) {
-  return IsFromCallee(error) ? ErrorCode::kNone : static_cast<ErrorCode>(error.getLine());
+  return IsFromCallee(error) ? ErrorCode::kNone
+                             : static_cast<ErrorCode>(error.getLine() & kCodeBits);
+}
+
+bool IsBug(const kj::Exception& error) { return (MarksOf(error) & kBugMark) != 0; }
+bool IsAfterEffect(const kj::Exception& error) { return (MarksOf(error) & kAfterEffectMark) != 0; }
+kj::Exception AsBug(const kj::Exception& error) { return WithMark(error, kBugMark); }
+kj::Exception AsAfterEffect(const kj::Exception& error) {
+  return WithMark(error, kAfterEffectMark);
 }
 
 kj::Exception CalleeError(kj::Exception::Type type, std::string_view text) {
@@ -43,7 +69,9 @@ kj::Exception Unimplemented(std::string_view text) {
   return TroupeError(kj::Exception::Type::UNIMPLEMENTED, text);
 }
 kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause) {
-  return TroupeError(cause.getType(), std::string(prefix) + Words(cause), ErrorCodeOf(cause));
+  return WithMark(
+      TroupeError(cause.getType(), std::string(prefix) + Words(cause), ErrorCodeOf(cause)),
+      MarksOf(cause));
 }
 
 void ThrowsErrors::onRecoverableException(kj::Exception&& error) {

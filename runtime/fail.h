@@ -19,10 +19,18 @@
 
 namespace troupe {
 
-// These three are what(), code() and from_callee() of the Error that `error` would be thrown as.
+// These are what(), code(), from_callee() and is_bug() of the Error that `error` would be thrown
+// as.
 std::string Words(const kj::Exception& error);
 ErrorCode ErrorCodeOf(const kj::Exception& error);
 bool IsFromCallee(const kj::Exception& error);
+bool IsBug(const kj::Exception& error);
+// Returns true if the method that has failed with `error` had had an effect, so that another call
+// would repeat it.
+bool IsAfterEffect(const kj::Exception& error);
+// These return `error`, marked so that the function above with the same word returns true.
+kj::Exception AsBug(const kj::Exception& error);
+kj::Exception AsAfterEffect(const kj::Exception& error);
 
 // Returns an error that looks to the caller as if the callee's method had thrown it. Fake actors in
 // tests use this function, too.
@@ -36,8 +44,8 @@ kj::Exception TroupeError(kj::Exception::Type type, std::string_view text,
 [[gnu::cold]] kj::Exception Overloaded(std::string_view text, ErrorCode code = ErrorCode::kNone);
 [[gnu::cold]] kj::Exception Disconnected(std::string_view text);
 [[gnu::cold]] kj::Exception Unimplemented(std::string_view text);
-// Returns an error with the type and the code of `cause`, whose message is `prefix` followed by
-// that of `cause`.
+// Returns an error with the type, the code and the marks of `cause`, whose message is `prefix`
+// followed by that of `cause`.
 kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause);
 
 // Checks what a user may get wrong. `otherwise` says what would be right.

@@ -86,8 +86,11 @@ class Fulfiller {
   void Fulfill(kj::_::FixVoid<T>&& value = {}) {
     if (waiting()) End().value = kj::mv(value);
   }
-  [[gnu::cold, gnu::noinline]] void Reject(kj::Exception&& error) {
-    if (waiting()) End().exception = kj::mv(error);
+  // `unawaited` is withdrawn when somebody takes the error from the promise.
+  [[gnu::cold, gnu::noinline]] void Reject(kj::Exception&& error, TaskGroup::Note unawaited = {}) {
+    if (!waiting()) return;
+    node_->unawaited = std::move(unawaited);
+    End().exception = kj::mv(error);
   }
 
  private:
@@ -99,6 +102,7 @@ class Fulfiller {
     }
     void onReady(kj::_::Event* event) noexcept override { on_ready.init(event); }
     void get(kj::_::ExceptionOrValue& out) noexcept override {
+      unawaited.Withdraw();
       static_cast<Result&>(out) = kj::mv(result);
     }
     void tracePromise(kj::_::TraceBuilder&, bool) override {}
@@ -106,6 +110,7 @@ class Fulfiller {
     Fulfiller* fulfiller;
     OnReadyEvent on_ready;
     Result result;
+    TaskGroup::Note unawaited;
   };
 
   Result& End() {

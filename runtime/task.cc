@@ -27,6 +27,10 @@ void AwaitedNode::TakeResultInto(kj::_::ExceptionOrValue& result) noexcept {
 
 void AwaitedNode::ThrowError() { Throw(*error_); }
 
+void AwaitedNode::ThrowIfCancellation() {
+  if (IsCancellation(*error_)) ThrowError();
+}
+
 void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept {
   node->get(result);
   try {
@@ -62,7 +66,15 @@ const TaskFrameBase::FrameFunction* TaskFrameBase::functions() const {
   return static_cast<FrameFunction*>(handle_.address()) + functions_offset_ / sizeof(void*);
 }
 
-void TaskFrameBase::unhandled_exception() noexcept { result_.addException(CaughtException()); }
+void TaskFrameBase::unhandled_exception() noexcept { AddError(CaughtException()); }
+
+void TaskFrameBase::AddError(kj::Exception&& error) noexcept {
+  // The user's work may have begun a task of troupe that serves others, too, such as one that opens
+  // a connection. The end of that connection is no error of this work.
+  if (group_ && error.getType() != kj::Exception::Type::DISCONNECTED)
+    unawaited_ = group_.Add(error);
+  result_.addException(kj::mv(error));
+}
 
 void TaskFrameBase::ExpectException() noexcept {
   if (result_.exception != nullptr) return;
@@ -84,7 +96,7 @@ class ReadyNode final : public FrameNode {
 static constinit ReadyNode ready_node;  // Has no state, so all threads share it.
 
 void TaskFrameBase::EndWith(kj::Exception&& exception) noexcept {
-  result_.addException(kj::mv(exception));
+  AddError(kj::mv(exception));
   on_ready_.arm();
 }
 
@@ -93,6 +105,7 @@ kj::Maybe<kj::Own<kj::_::Event>> TaskFrameBase::fire() {
   // task. Then the coroutine must not resume.
   running_ = true;
   const UserCode::Scope scope(code_);
+  const TaskGroup::Scope group(group_);
   std::exchange(awaited_, nullptr)->TakeResult();
   if (!dropped_while_running_) {
     functions_offset_ == 0 ? handle_.resume() : functions()[0](handle_.address());

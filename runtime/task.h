@@ -202,7 +202,8 @@ class Outcome {
   std::unique_ptr<Error> error_;
 };
 
-// Waits without throwing: Outcome<T> r = co_await Settled(promise);
+// Waits without throwing: Outcome<T> r = co_await Settled(promise); Only the cancellation of a
+// workflow is thrown all the same.
 template <typename T>
 internal::SettledPromise<T> Settled(kj::Promise<T>&& promise) {
   return internal::SettledPromise<T>{kj::_::PromiseNode::from(kj::mv(promise))};

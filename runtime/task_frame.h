@@ -22,6 +22,7 @@
 #include "troupe/runtime/error.h"
 #include "troupe/runtime/kj_version.h"
 #include "troupe/runtime/recycled.h"
+#include "troupe/runtime/task_group.h"
 #include "troupe/runtime/user_code.h"
 
 namespace troupe {
@@ -66,6 +67,7 @@ class AwaitedNode {
   ~AwaitedNode() noexcept;
   void TakeResultInto(kj::_::ExceptionOrValue& result) noexcept;  // Moves its error to error_.
   [[noreturn]] void ThrowError();
+  [[gnu::cold]] void ThrowIfCancellation();
 
   std::unique_ptr<Error> error_;
 
@@ -116,7 +118,11 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   // does not warn if a coroutine lacks its co_return.
   [[gnu::cold]] void ExpectException() noexcept;
 
+  TaskGroup::Note unawaited_;  // The task's error, until somebody takes the result.
+
  private:
+  void AddError(kj::Exception&& error) noexcept;
+
   // A coroutine's frame should begin with the addresses of its functions to resume and to destroy
   // it. But if a function has no local variable, g++ 12.2 puts the value of `if (co_await x)` in
   // front of them (GCC bug 106188), and a std::coroutine_handle would jump to that value.
@@ -129,6 +135,7 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   AwaitedNode* awaited_ = nullptr;
   OnReadyEvent on_ready_;
   const UserCode code_ = UserCode::Current();
+  const TaskGroup group_ = TaskGroup::Current();
   bool running_ = false;
   bool dropped_while_running_ = false;
   uint16_t functions_offset_ = 0;  // In bytes, from the beginning of the frame.
@@ -169,7 +176,10 @@ template <typename T>
 class SettledAwaiter final : public AwaiterBase<T> {
  public:
   using AwaiterBase<T>::AwaiterBase;
-  Outcome<T> await_resume() { return Outcome<T>(kj::mv(this->value_), std::move(this->error_)); }
+  Outcome<T> await_resume() {
+    if (this->error_ != nullptr) this->ThrowIfCancellation();
+    return Outcome<T>(kj::mv(this->value_), std::move(this->error_));
+  }
 };
 
 class FailureAwaiter {
@@ -256,6 +266,7 @@ class TaskFrame final : public TaskFrameAwaits {
   }
   void get(kj::_::ExceptionOrValue& output) noexcept override {
     if (result_.value == nullptr) ExpectException();
+    unawaited_.Withdraw();
     output.as<T>() = kj::mv(result_);
   }
 
@@ -273,6 +284,7 @@ class TaskFrame<void> final : public TaskFrameAwaits {
   kj::_::Void* Returned() { return ValueOf(result_); }
   void return_void() { result_.value = kj::_::Void(); }
   void get(kj::_::ExceptionOrValue& output) noexcept override {
+    unawaited_.Withdraw();
     output.as<kj::_::Void>() = kj::mv(result_);
   }
 
