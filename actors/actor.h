@@ -63,7 +63,8 @@ class ActorContext {
   // Returns a ref to another actor. An awaited call that may change that actor is an *effect*. From
   // its first effect on, a method runs to its end: its calls wait through overload and failovers,
   // and a replay gets their recorded answers, so none of them runs twice. The method's turn ends
-  // when all its effects are answered, even those that it has not awaited.
+  // when all its effects are answered, even those that it has not awaited. If such a call fails,
+  // so does the method, unless it has had an effect: then the call becomes a dead letter.
   //
   // Timers, OnActivate(), OnDeactivate() and $readOnly methods are not replayed. An effect in them
   // fails with FAILED. Timers and OnActivate() can use Tell() instead. See docs/guarantee.md.
@@ -97,8 +98,8 @@ class ActorContext {
 
   // Returns an object for one-way calls: nobody waits for their answers. A one-way call is sent
   // once the changes of this turn are replicated, and never if the turn fails. The call takes
-  // effect exactly once, even if nodes die meanwhile. If the callee throws an error that it does
-  // not declare, the call is kept as a *dead letter*, which an operator can retry. Several one-way
+  // effect exactly once, even if nodes die meanwhile. If the callee throws, the call is
+  // kept as a *dead letter*, which an operator can retry. Several one-way
   // calls to one callee run one after another, in the order in which they were made.
   //
   // Throws FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls
@@ -110,12 +111,13 @@ class ActorContext {
   // Calls to an observer, which is an object in a client (observer.h), are an exception. They
   // are not retried after an error. docs/semantics.md says when such a call may run twice.
   template <HasRef Interface>
-  typename Interface::Tell Tell(std::string_view key) {
-    return typename Interface::Tell(OneWayOrigin(), capnp::typeId<Interface>(), CheckUserKey(key));
+  typename Interface::Tell Tell(std::string_view key, TellOptions options = {}) {
+    return typename Interface::Tell(
+        OneWayRef({capnp::typeId<Interface>(), std::string(CheckUserKey(key))}, options));
   }
   template <std::derived_from<AnyRef> Ref>
-  typename Ref::Interface::Tell Tell(const Ref& ref) {
-    return typename Ref::Interface::Tell(OneWayOrigin(), ref.id().type, ref.key());
+  typename Ref::Interface::Tell Tell(const Ref& ref, TellOptions options = {}) {
+    return typename Ref::Interface::Tell(OneWayRef(ref.id(), options));
   }
 
   // Starts a timer. When the timer fires, `work` runs as a separate turn, which waits in the
@@ -215,6 +217,10 @@ class ActorContext {
   ActorContext() = default;
   // The const functions leave the actor as it is, but troupe still notes what they do.
   ActorContext& self() const { return const_cast<ActorContext&>(*this); }
+  AnyRef OneWayRef(ActorId actor, TellOptions options) {
+    return {OneWayOrigin(), std::move(actor),
+            SendOptions{.ignores_declared_errors = options.ignore_declared_errors}};
+  }
 
   virtual void* FindProvided(ProvidedType type) const = 0;
   virtual kj::Own<CallOrigin> Origin() = 0;

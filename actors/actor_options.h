@@ -25,8 +25,8 @@ struct Supervision {
 
   // If more turns than this fail within `window`, the actor is suspended: its calls are refused
   // with the last error. Only failures that no caller learns of are counted: those of OnActivate(),
-  // timers, reminders and notices. A method that throws is not counted, because its caller gets the
-  // error.
+  // timers and notices. A method that throws is not counted, because its caller gets the error. Nor
+  // is a reminder, which backs off by itself.
   size_t failures_max = 5;
   absl::Duration window = absl::Seconds(60);
   // How long the actor pauses after a counted failure, before it runs anything again. The pause

@@ -47,6 +47,12 @@ class ActorPart {
   // cannot be saved, they are undone. So this function may be called more than once for one turn.
   enum class Next : uint8_t { kGoOn, kRetry };
   virtual void OnTurnEnd(Next) {}
+  // Called between turns, after a turn of this part has failed and was undone. Return true if the
+  // part deals with that by itself, such as by retrying later: it may change rows and Commit(), and
+  // gets no OnTurnEnd(kGoOn). Otherwise the failure counts against the actor (see Supervision).
+  virtual bool TakesFailure(const kj::Exception&, Next) { return false; }
+  // Returns true if the actor must not expire, because the part has work that has not ended.
+  virtual bool HasOpenWork() const { return !NextWake().never(); }
   // Names the turns of this part in errors and logs. troupe asks once. Both texts must live as long
   // as the program.
   struct Names {
@@ -108,6 +114,18 @@ class ActorAccess {
   // full.
   virtual void Commit() = 0;
   virtual void StartTurn(PartTurn turn) = 0;
+
+  // Shows work that keeps failing in `troupe status`, the dashboard and the metrics.
+  struct Failing {
+    std::string name;  // Unique within the actor. A later note with this name replaces this one.
+    // Such as "a reminder of Plan". It is the label of a metric, so it has few values and no
+    // secret.
+    std::string what = {};
+    std::string error = {};
+    // When the note lapses, by WallNow(). Choose a time after the next attempt.
+    absl::Time until = absl::InfinitePast();
+  };
+  virtual void NoteFailing(Failing work) = 0;
 
  protected:
   ~ActorAccess() = default;

@@ -164,7 +164,7 @@ class RefTo : public AnyRef {
 template <typename InterfaceType>
 class TellTo {
  public:
-  explicit TellTo(const AnyRef& to) : ref_(to) {}
+  explicit TellTo(AnyRef to) { static_cast<AnyRef&>(ref_) = std::move(to); }
   TellTo(kj::Own<CallOrigin> origin, uint64_t type, std::string_view key)
       : ref_(kj::mv(origin), type, key) {}
 

@@ -1,4 +1,5 @@
-// CallOptions: the deadline and metadata of the calls by one ref.
+// CallOptions: the deadline and metadata of the calls by one ref. TellOptions: those of one-way
+// calls.
 //
 //   auto alice = client.Get<Account>("alice", {.deadline = absl::Seconds(2)});
 //
@@ -33,6 +34,13 @@ struct CallOptions {
   // An overloaded node refuses a client's call, and says when to come back. If this is false, the
   // client then sends it again. If it is true, the call fails at once, with ErrorCode::kBusy.
   bool fail_fast = false;
+};
+
+// The options of ActorContext::Tell().
+struct TellOptions {
+  // Nobody hears the error of a one-way call, so it becomes a dead letter. If this is true, an
+  // error that the method declares with $Troupe.throws is dropped instead.
+  bool ignore_declared_errors = false;
 };
 
 }  // namespace troupe

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -33,6 +34,16 @@ struct StartedCall {
     return std::move(results);
   }
 };
+
+// Returns the promise of a call that has failed before it could leave. If nobody awaits it, the
+// running TaskGroup keeps the error.
+kj::Promise<Payload> RejectedCall(kj::Exception&& why);
+// The body of a transaction may change nothing but through its Transaction. The first function
+// returns true if a call by an ordinary ref would. The others return the error for that, and for
+// anything else that the body has tried to do.
+bool ChangesFromTransactionBody(const ActorId& target, const SendOptions& options);
+kj::Exception OrdinaryCallInBody();
+kj::Exception NotInTransactionBody(std::string_view what);
 
 class CallOrigin : public kj::Refcounted {
  public:

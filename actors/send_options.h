@@ -35,6 +35,7 @@ struct SendOptions {
   // The method's annotations $Troupe.deadline and $Troupe.readOnly.
   absl::Duration usual_deadline = kDeadlineDefault;
   bool is_read = false;
+  bool ignores_declared_errors = false;  // See TellOptions.
 
   absl::Duration TimeLimit() const { return deadline.value_or(usual_deadline); }
 };

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/activation/loose_ends.h"
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/calls/caller_address.h"
@@ -339,6 +340,10 @@ bool Activation::RunTurns() {
       failures_.WakeAt(*until);
       return false;
     }
+    if (WouldActivateOnTentativeChanges()) {
+      holder()->RefuseWithoutObject(mailbox_.Take(*NextEntry()).call);
+      continue;
+    }
     if (!object_.ready()) {
       if (!MakeReady()) return false;
       continue;
@@ -524,6 +529,13 @@ bool Activation::MakeReady() {
   return object_.ready();
 }
 
+// Returns true if the next call needs a new object, whose OnActivate() would see changes that may
+// still be undone. It might show them to the outside, which no rollback reaches.
+bool Activation::WouldActivateOnTentativeChanges() const {
+  if (object_.ready() || !tentative() || !self_.type.activates || !NextEntry()) return false;
+  return !kept_.savepoint->changed.empty() || *kept_.savepoint->state != *kept_.state;
+}
+
 void Activation::BeginObject() {
   std::string why_too_new;
   auto failure = object_.Make(context_, origins_.OfTurns(), why_too_new);
@@ -631,8 +643,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     KJ_IF_MAYBE (e, kj::runCatchingExceptions(encode))
       refusal = std::make_unique<kj::Exception>(*e);
   }
+  const auto dispatch = [&] { return object_.Dispatch(turn_->code, header, *turn_->context); };
   AwaitMethod(refusal != nullptr ? kj::Promise<void>(kj::mv(*refusal))
-                                 : object_.Dispatch(turn_->code, header, *turn_->context));
+                                 : turn_->tasks.Run(dispatch));
 }
 
 // Prepares the turn of a call with a claim, whose changes a module may undo later.
@@ -664,9 +677,9 @@ inline void Activation::AwaitMethod(kj::Promise<void> running) {
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (self_.stopped) return;
   InboundCall& call = *turn_->call;
-  call.NoteEnd();
-  if (failure != nullptr) self_.DemoteIfUndeclared(call, failure);
-  CallOutcome results = turn_->context->Outcome(failure, [&] { return self_.Describe(call); });
+  CallOutcome results =
+      turn_->context->End({call, &self_.type, kept_.has_effects() ? nullptr : &turn_->tasks},
+                          failure, [&] { return self_.Describe(call); });
   if (turn_->journal != nullptr && turn_->journal->has_called())
     self_.worker.slice().overload().OnAwaits(call.method);
   const auto [turn, end] = CloseTurn(failure);
@@ -706,13 +719,14 @@ void Activation::AnswerFailure(Turn& turn, TurnEnd end, const kj::Exception& cau
     case TurnEnd::kFailedAfterEffect:
       if (!IsLetter(header.id) && !turn.dropped)
         calls_.ReportHalfDone(*call, cause, *turn.journal, turn.is_replay);
-      // A temporary error would invite a retry, which would have the effect a second time.
-      if (!is_passing) break;
-      failure.emplace(Failed(
-          absl::StrCat(
-              self_.Describe(*call),
-              " has failed after it had changed something else, which stays: ", Words(cause)),
-          ErrorCode::kFailedAfterEffect));
+      if (is_passing) {  // It would invite a retry, which would have the effect a second time.
+        failure.emplace(Failed(
+            absl::StrCat(
+                self_.Describe(*call),
+                " has failed after it had changed something else, which stays: ", Words(cause)),
+            ErrorCode::kFailedAfterEffect));
+      }
+      failure.emplace(AsAfterEffect(*failure));
       break;
   }
   if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer) ChargeForDeadLetter(self_, *call);
@@ -776,7 +790,7 @@ void Activation::StartOwn(TurnKind kind, Id128 id, kj::Function<kj::Promise<void
     if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
       turn_->state_before = object_.Encode();
     }
-    return turn_->work();
+    return turn_->tasks.Run(turn_->work);
   });
   turn_->running = self_.WhenOver(kj::mv(running),
                                   [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
@@ -821,6 +835,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   const bool dropped = turn_->dropped;
   auto timer = kj::mv(turn_->timer);
   const std::shared_ptr<Journal> journal = turn_->journal;
+  if (!kept_.has_effects()) FailIfUnawaited(turn_->tasks, failure);
   auto [turn, end] = CloseTurn(failure);
   // The turn's work may own objects that the user has captured. Their destructors must not run in
   // the middle of this bookkeeping.
@@ -843,12 +858,14 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
       const bool has_effects = end == TurnEnd::kFailedAfterEffect;  // Only the turn of a part can.
       // A retry would repeat the effects, or restart the work that an operator has ended.
       const auto next = dropped || has_effects ? ActorPart::Next::kGoOn : ActorPart::Next::kRetry;
-      if (part != 0 && parts_->OnTurnFailed(part, why, next)) break;
       if (has_effects && !dropped) {
-        self_.shard.KeepDeadLetter(self_.id,
-                                   absl::StrCat(self_.NameOfPartTurn(part), " of ", self_.Name()),
-                                   why, journal->DescribeEffects(), nullptr);
+        self_.shard.KeepDeadLetter(
+            {.what = absl::StrCat(self_.NameOfPartTurn(part), " of ", self_.Name()),
+             .error = Words(why),
+             .effects = journal->DescribeEffects(),
+             .actor = self_.id});
       }
+      if (part != 0 && parts_->OnTurnFailed(part, why, next)) break;
       React(failures_.OnFailedOwnTurn(why, kind, part), why);
       break;
     }
@@ -885,6 +902,7 @@ void Activation::Expire() {
   if (self_.unfit() || self_.worker.quarantine().Concerns(self_.id)) return;
   if (!ClusterClock::Of(self_.host).MayExpire()) return;  // The time may have jumped just now.
   if (self_.shard.HasDeadLetters(self_.id)) return;       // They wait for an operator.
+  if (parts_ != nullptr && parts_->HasOpenWork()) return;
   {
     const Pace before = std::exchange(pace_, Pace::kBusy);
     KJ_DEFER(pace_ = before);
@@ -931,6 +949,7 @@ void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
 // Saves what the turn has changed, or undoes it if the turn has failed. Changes that cannot be
 // saved fail the turn, and set `failure`.
 Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+  std::vector<DeadLetter> loose_ends = TakeLooseEnds(self_, *turn_);
   if (turn_->journal != nullptr) turn_->journal->Detach();
   const bool was_run = turn_->kind == TurnKind::kCall || turn_->kind == TurnKind::kPart;
   turn_->tentative = false;
@@ -952,6 +971,10 @@ Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) 
     // again, and then none of these calls would ever run.
     retirement_.OnAsked();
   }
+  // The error of a turn that has failed is reported with all its effects.
+  if (failure == nullptr) {
+    for (DeadLetter& dead : loose_ends) self_.shard.KeepDeadLetter(std::move(dead));
+  }
   if (was_run) kept_.ForgetBegunTurn();
   // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
   const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
@@ -968,11 +991,13 @@ inline kj::Maybe<kj::Exception> Activation::KeepChanges() {
     return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state,
                         [this](int64_t growth_bytes) { CheckGrowth(self_, kept_, growth_bytes); });
   }
+  // Only an erasure from outside takes the dead letters, which the actor's code cannot see.
+  if (turn_->kind == TurnKind::kErase) self_.shard.EraseDeadLetters(self_.id);
   auto failure = kj::runCatchingExceptions([this] { kept_.Erase(); });
   DropObject();
   if (failure != nullptr) return failure;
   object_.CancelRestart();
-  self_.shard.EraseDeadLetters(self_.id);
+  self_.shard.failing_work.ForgetAllOf(self_.id);
   return nullptr;
 }
 

@@ -230,6 +230,7 @@ class Activation final : private ActorTurns,
 
   // ---- The actor's object
   bool MakeReady();
+  bool WouldActivateOnTentativeChanges() const;
   void BeginObject();
   void DropObject();
   void React(const Failures::Reaction& reaction, const kj::Exception& failure);
@@ -277,6 +278,7 @@ class Activation final : private ActorTurns,
   ActorParts& Parts() override;
   void OnShared() override;
   void OnRefused() override;
+  const TaskGroup& task_group() const override { return turn_->tasks; }
   // Implements ActorTimers::Owner.
   void OnTimer(kj::Own<ActorTimer::Entry> entry) override;
   void Discard(kj::Promise<void> wait) override { DestroyLater(self_.tasks, kj::mv(wait)); }

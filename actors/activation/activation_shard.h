@@ -12,7 +12,9 @@
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/activation_worker.h"
+#include "troupe/actors/activation/failing_work.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/actor_view.h"
 #include "troupe/actors/replication/actor_source.h"
@@ -64,6 +66,7 @@ class ActivationShard {
   // the same number, even on different primaries.
   uint64_t next_turn = 0;
   NextBatch next_batch;
+  FailingWork failing_work;
   virtual uint64_t AskForBatch() = 0;  // Returns the number that the next batch will have.
   virtual bool IsSafe(SafePoint needed) const = 0;
   // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this
@@ -79,10 +82,7 @@ class ActivationShard {
   // Returns the call of a run that must be replayed. Returns null if the call is no longer stored,
   // or is already on its way to the actor.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
-  // Keeps a dead letter for a run that has failed after these effects (dead_letters.h). `call` is
-  // the client's call, or null for the turn of a part.
-  virtual void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                              std::vector<std::string> effects, const InboundCall* call) = 0;
+  virtual void KeepDeadLetter(DeadLetter dead) = 0;  // The shard sets its id and its time.
   virtual bool HasDeadLetters(const ActorId& actor) const = 0;
   virtual void EraseDeadLetters(const ActorId& actor) = 0;
   // Returns true if `actor` belongs to this shard.

@@ -110,6 +110,16 @@ bool ActorParts::busy() const {
                              [](const Entry& entry) { return entry.deep && entry.deep->busy(); });
 }
 
+// A part that cannot answer may have work.
+bool ActorParts::HasOpenWork() {
+  bool has_work = false;
+  ForEachTable(kept.Rows().tables(), [&](TableId table) {
+    const auto ask = [&] { has_work |= Part(table, "its module", "a module").HasOpenWork(); };
+    if (RunHook(ask) != nullptr) has_work = true;
+  });
+  return has_work;
+}
+
 std::string ActorParts::FindUnknownField(const UnknownFields& unknown) const {
   for (const Entry& entry : parts_) {
     if (auto field = entry.part->FindUnknownField(unknown); !field.empty()) return field;
@@ -314,8 +324,12 @@ kj::Maybe<kj::Exception> ActorParts::OnTurnEnd(TableId table, ActorPart::Next ne
 
 bool ActorParts::OnTurnFailed(TableId table, const kj::Exception& failure, ActorPart::Next next) {
   if (erases_now()) return true;
-  DeepPart* const deep = FindDeep(table);
-  if (deep != nullptr && deep->TakesFailure(failure)) return true;
+  bool is_taken = false;
+  const auto offer = [&] {
+    is_taken = Part(table, "its module", "a module").TakesFailure(failure, next);
+  };
+  if (RunHook(offer) != nullptr) kept.Rows().Undo();
+  if (is_taken) return true;
   if (next == ActorPart::Next::kGoOn) GiveUpTurn(table);
   return false;
 }

@@ -72,6 +72,7 @@ class ActorParts final : public ActorAccess {
   // answered the call, for example because another transaction has the lock.
   bool RefusesClaim(kj::Own<InboundCall>& call);
   bool busy() const;                                                 // See DeepPart::busy().
+  bool HasOpenWork();                                                // See ActorPart.
   std::string FindUnknownField(const UnknownFields& unknown) const;  // See ActorPart.
 
   // ---- Calls for parts
@@ -131,6 +132,9 @@ class ActorParts final : public ActorAccess {
   void Require(Turn turn, std::string_view called) const override;
   void Commit() override;
   void StartTurn(PartTurn turn) override;
+  void NoteFailing(Failing work) override {
+    self.shard.failing_work.Note(WallNow(), self.id, std::move(work));
+  }
 
  private:
   template <typename Work>

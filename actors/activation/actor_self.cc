@@ -36,16 +36,6 @@ const MethodInfo& ActorSelf::FindMethod(const CallHeader& call) const {
   return type.methods.at({call.interface_id, call.method_id});
 }
 
-void ActorSelf::DemoteIfUndeclared(const InboundCall& call,
-                                   kj::Maybe<kj::Exception>& failure) const {
-  const kj::Exception& error = KJ_ASSERT_NONNULL(failure);
-  const CallHeader& header = call.header();
-  // The methods of modules have no annotations, and pass on whatever the actor's code has thrown.
-  if (type.FindMethod(header.interface_id, header.method_id) == nullptr) return;
-  if (internal::FindValue(error) && !type.Declares(header.interface_id, header.method_id, error))
-    failure.emplace(CalleeError(error.getType(), Words(error)));
-}
-
 std::string ActorSelf::Describe(const InboundCall& call) const {
   const CallHeader& header = call.header();
   if (header.interface_id != kActivationInterface || call.method != nullptr)

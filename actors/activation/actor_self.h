@@ -88,10 +88,6 @@ struct ActorSelf {
     return code.For(OccasionOf(call.header(), InfoOf(call)));
   }
   UserCode CodeFor(const char* place) const { return code.For({place}); }
-  // Makes an ordinary error of a declared one that the method of `call` does not declare. Its
-  // callers do not expect it, so it must be logged and counted like any other fault.
-  [[gnu::cold]] void DemoteIfUndeclared(const InboundCall& call,
-                                        kj::Maybe<kj::Exception>& failure) const;
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
 
   // When `running` has ended, calls `end` with its error or with null. Dropping the result cancels

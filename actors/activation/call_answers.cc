@@ -61,12 +61,18 @@ void CallAnswers::EndAllByErasure(Mailbox& mailbox) {
 // and says nothing about the work that is half done.
 void CallAnswers::ReportHalfDone(const InboundCall& call, const kj::Exception& why,
                                  const Journal& journal, bool was_replay) {
-  if (internal::FindValue(why)) return;  // A declared error is an outcome like any other.
+  // A declared error is an outcome like any other, for a client that still waits.
+  if (internal::FindValue(why) && !call.answered()) return;
   const bool is_of_troupe =
       why.getType() != kj::Exception::Type::FAILED || ErrorCodeOf(why) != ErrorCode::kNone;
   if (call.answered() || was_replay || is_of_troupe) {
-    return self_.shard.KeepDeadLetter(self_.id, self_.Describe(call), why,
-                                      journal.DescribeEffects(), &call);
+    return self_.shard.KeepDeadLetter({.what = self_.Describe(call),
+                                       .error = Words(why),
+                                       .effects = journal.DescribeEffects(),
+                                       .actor = self_.id,
+                                       .interface_id = call.header().interface_id,
+                                       .method_id = call.header().method_id,
+                                       .params = call.params()});
   }
   if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
     self_.host.log().Warning("a method has thrown after an effect, which stays",

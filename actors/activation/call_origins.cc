@@ -11,6 +11,7 @@
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/channels/notes.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -102,12 +103,15 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
-    kept().Tell(target, interface_id, method_id, params, options.metadata);
+    Start(target, interface_id, method_id, std::move(params), options);
     return kj::NEVER_DONE;  // Tell() drops this promise.
   }
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const SendOptions& options) override {
-    kept().Tell(target, interface_id, method_id, params, options.metadata);
+    static constexpr ReplyNote kIgnoring{.outcome = Ending::kGone, .ignores_declared_errors = true};
+    if (TaskGroup::CurrentMayRunAgain()) Throw(NotInTransactionBody("use Tell()"));
+    kept().Tell(target, interface_id, method_id, params, options.metadata,
+                options.ignores_declared_errors ? BytesOfNote(kIgnoring) : std::string_view());
     return {EmptyResults()};
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { Throw(kj::mv(why)); }
@@ -312,11 +316,14 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
     return CallWithoutTurn(std::move(header), std::move(params),
                            DeadlineOf(options, self_.Now(), read));
   }
-  if (kept_.turn->tentative) return self_.parts->holder()->ForbidCall(target);
+  if (kept_.turn->tentative) return RejectedCall(self_.parts->holder()->ForbidCall(target));
+  if (ChangesFromTransactionBody(target, options) &&
+      !self_.shard.IsReadOnly({target, interface_id, method_id}))
+    return RejectedCall(OrdinaryCallInBody());
   if (options.id) {
-    return Failed(absl::StrCat("actor ", self_.Name(),
-                               " has used WithIdempotencyKey(), which is for clients: "
-                               "the calls of a method take effect once without it"));
+    return RejectedCall(Failed(absl::StrCat("actor ", self_.Name(),
+                                            " has used WithIdempotencyKey(), which is for clients: "
+                                            "the calls of a method take effect once without it")));
   }
 
   StepKey key = TakeStep(target, interface_id, method_id, params, options);
@@ -338,7 +345,8 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
 
 kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& header, Payload params,
                                                const SendOptions& options, bool is_effect) {
-  if (auto why = WhyNotCallable(header, params, &self_.worker.map())) return *std::move(why);
+  if (auto why = WhyNotCallable(header, params, &self_.worker.map()))
+    return RejectedCall(*std::move(why));
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
   kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
@@ -424,6 +432,8 @@ kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request,
                                           kj::Function<kj::Promise<Payload>()> send) {
   if (self_.stopped) return Deactivated();
   if (request.has_effect) kept_.RequireRun("Fetch() with a request that changes something");
+  if (request.has_effect && TaskGroup::CurrentMayRunAgain())
+    Throw(NotInTransactionBody("use Fetch() with a request that changes something"));
   if (!records()) return send();
   if (request.has_effect && IsRefusedForLoad()) return kj::NEVER_DONE;
   const ActorId service{0, request.target.substr(0, kKeyBytesMax)};
@@ -499,7 +509,7 @@ inline bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
       !call.options.metadata.empty())
     return false;
   if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0) return false;
-  if (!method->read_only && !records()) return false;
+  if (!method->read_only && (!records() || TaskGroup::CurrentMayRunAgain())) return false;
   // Interceptors may judge a turn's call by its caller, whom a direct read does not name.
   if (method->read_only && kept_.open() && !call.callee.type().interceptors->empty()) return false;
   const Journal* const journal = kept_.open() ? kept_.turn->journal.get() : nullptr;

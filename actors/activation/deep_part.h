@@ -31,9 +31,6 @@ class DeepPart : public ActorPart {
 
   virtual void BetweenTurns() {}
   virtual bool busy() const { return false; }  // Keeps the activation, unless its shard moves.
-  // Called after a turn of this part was undone. If it returns true, the actor has not failed, and
-  // the part itself decides whether the turn starts again.
-  virtual bool TakesFailure(const kj::Exception&) { return false; }
   virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.
 
   // Called just before a call of one of the actor's own methods would run, if
@@ -56,7 +53,10 @@ class Holder : public DeepPart {
   // Called when the turn of a call with a claim begins. Must take a savepoint if the actor has
   // none.
   virtual void OnTurn(const Claim& claim) = 0;
-  virtual Payload Wrap(const CallOutcome& outcome) const = 0;  // Returns the answer to the call.
+  virtual Payload Wrap(const CallOutcome& outcome) = 0;  // Returns the answer to the call.
+  // Answers a call with the savepoint's claim that cannot run, because the actor needs a new
+  // object, whose OnActivate() would see tentative changes.
+  virtual void RefuseWithoutObject(kj::Own<InboundCall> call) = 0;
 
   // These are called only while the actor has a savepoint of this module.
   virtual void Look(absl::Time now) = 0;

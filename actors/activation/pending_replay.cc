@@ -63,8 +63,11 @@ void PendingReplay::End(const kj::Exception& why) {
 
 void PendingReplay::GiveUp() {
   if (has_effects()) {
-    self_.host.log().Error("a method is left half done, because its call is no longer stored",
-                           {{"actor", self_.Name()}, {"effect", journal()->DescribeEffects()[0]}});
+    self_.shard.KeepDeadLetter(
+        {.what = Name(),
+         .error = "it is left half done, because its call is no longer stored",
+         .effects = journal()->DescribeEffects(),
+         .actor = self_.id});
   }
   Forget();
 }

@@ -21,7 +21,8 @@ void ReadTurns::Start(kj::Own<InboundCall> call) {
   starting_ = begun.call.get();
   UserCode::Occasion occasion = OccasionOf(header, self_.InfoOf(*begun.call));
   begun.code = occasion.call = UnusedCode(occasion.call);
-  auto running = object_.Dispatch(self_.code.For(occasion), header, *begun.context);
+  auto running = begun.tasks.Run(
+      [&] { return object_.Dispatch(self_.code.For(occasion), header, *begun.context); });
   starting_ = nullptr;
   if (IsReadyNow(running)) return End(begun, nullptr);
   WaitFor(std::move(begun), kj::mv(running));
@@ -72,13 +73,12 @@ void ReadTurns::WaitFor(Read begun, kj::Promise<void> running) {
 void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   --kept_.reads;
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
-  read.call->NoteEnd();
-  if (failure != nullptr) self_.DemoteIfUndeclared(*read.call, failure);
+  CallOutcome outcome = read.context->End({*read.call, &self_.type, &read.tasks}, failure,
+                                          [&] { return self_.Describe(*read.call); });
   KJ_IF_MAYBE (error, failure) {  // The method's own error is final, whatever its kind.
     if (HeldLetter* letter = LetterOf(read.call->header().id))
       letter->has_run = IsFromCallee(*error);
   }
-  CallOutcome outcome = read.context->Outcome(failure, [&] { return self_.Describe(*read.call); });
   // Answer a caller in the same shard at once. The exception is a read that began without a read
   // lease: it must first wait for a confirmation that this replica is still the primary.
   if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {

@@ -53,6 +53,7 @@ class ReadTurns {
     ReadTicket ticket;
     uint64_t code = 0;  // Its UserCode::Occasion::call.
     std::unique_ptr<MethodContext> context = {};
+    TaskGroup tasks = TaskGroup::Begin();
     absl::Time seen = absl::InfiniteFuture();
     Continuation running = {};
   };

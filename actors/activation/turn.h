@@ -81,6 +81,7 @@ struct Turn : Recycled {
   // The turn passes these two on to the calls that it makes.
   const absl::Time deadline;
   CallMetadata metadata;
+  const TaskGroup tasks = TaskGroup::Begin();
   std::unique_ptr<TurnFrame> frame;        // Null until KeptState::Frame() is called.
   absl::InlinedVector<Letter, 1> letters;  // The turn's one-way calls.
   size_t letter_bytes = 0;

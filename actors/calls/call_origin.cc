@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <iterator>
 #include <mutex>
+#include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/handoff.h"
+#include "troupe/runtime/recycled_promise.h"
 
 namespace troupe {
 namespace {
@@ -63,7 +67,33 @@ StartedCall StartedCall::Refused(kj::Promise<Payload> rejected) {
   return {.later = kj::mv(rejected), .completion = &Completion::Past()};
 }
 
-kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return kj::mv(why); }
+kj::Promise<Payload> RejectedCall(kj::Exception&& why) {
+  const TaskGroup group = TaskGroup::Current();
+  if (!group) return kj::mv(why);
+  Fulfiller<Payload> call;
+  auto rejected = call.MakePromise();
+  TaskGroup::Note unawaited = group.Add(why);
+  call.Reject(kj::mv(why), std::move(unawaited));
+  return rejected;
+}
+
+// The work of a pool may run more than once anyway.
+bool ChangesFromTransactionBody(const ActorId& target, const SendOptions& options) {
+  return TaskGroup::CurrentMayRunAgain() && !options.is_read && !IsPoolKey(target.key);
+}
+
+kj::Exception OrdinaryCallInBody() {
+  return NotInTransactionBody("use an ordinary ref for a method without $Troupe.readOnly");
+}
+
+kj::Exception NotInTransactionBody(std::string_view what) {
+  return Failed(
+      absl::StrCat("the body of a transaction cannot ", std::string(what),
+                   ", because it may be undone and run again: call actors by tx.Get(), and "
+                   "do all else after the transaction"));
+}
+
+kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return RejectedCall(kj::mv(why)); }
 
 kj::Own<CallOrigin> CallOrigin::ShareAcrossThreads() {
   static StrayOrigin* const stray = new StrayOrigin;

@@ -38,8 +38,8 @@ StartedCall OutCall::WithErrorClasses(StartedCall call) const {
 StartedCall OutCall::Begin() {
   kj::Own<CallOrigin> origin = Origin();
   if (origin.get() == nullptr) {
-    return StartedCall::Refused(Failed(
-        "a ref that refers to nobody was called; use a ref from Get() or from another actor"));
+    return StartedCall::Refused(RejectedCall(Failed(
+        "a ref that refers to nobody was called; use a ref from Get() or from another actor")));
   }
   Payload params;
   try {

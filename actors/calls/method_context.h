@@ -1,5 +1,5 @@
 // MethodContext: gives a method of an actor or observer the parameters of the call, and takes the
-// method's results.
+// method's results. Every method ends in its End(), whatever object has run it.
 //
 // For one event loop only. `origin` sends the calls that the method makes with refs from the
 // parameters.
@@ -14,8 +14,17 @@
 #include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/task_group.h"
 
 namespace troupe {
+
+struct ActorType;
+
+// Lets work whose code has succeeded fail with the first error that it has not awaited, if any.
+inline void FailIfUnawaited(const TaskGroup& tasks, kj::Maybe<kj::Exception>& failure) {
+  const kj::Exception* const unawaited = tasks.FirstUnawaited();
+  if (unawaited != nullptr && failure == nullptr) failure = kj::cp(*unawaited);
+}
 
 class MethodContext final : public CallContextHook, public Recycled {
  public:
@@ -45,10 +54,19 @@ class MethodContext final : public CallContextHook, public Recycled {
   // Only Cap'n Proto's own RPC system shares a context, and it never sees this one.
   kj::Own<capnp::CallContextHook> addRef() override { KJ_UNIMPLEMENTED("a context has one owner"); }
 
-  // Returns `failure`, or else the method's results. If these are too large, or contain something
-  // that cannot be sent, sets `failure` instead. `describe` returns the name of the call for that
-  // error.
-  CallOutcome Outcome(kj::Maybe<kj::Exception>& failure, absl::FunctionRef<std::string()> describe);
+  struct Ended {
+    InboundCall& call;
+    const ActorType*
+        type;  // Null for an observer or a child, whose errors are passed on as they are.
+    // Null if the method has had an effect, because an error that it has not awaited cannot undo
+    // it.
+    const TaskGroup* tasks;
+  };
+  // Call it when the method's code has ended, with `failure` or without. Decides whether the method
+  // has failed, and with which error, and sets `failure` to that. Returns the answer to the call.
+  // `describe` returns the name of the call, for an error.
+  CallOutcome End(Ended method, kj::Maybe<kj::Exception>& failure,
+                  absl::FunctionRef<std::string()> describe);
 
  private:
   IncomingMessage params_;

@@ -9,7 +9,18 @@ namespace {
 
 constexpr size_t kDeadTextBytesMax = 4 << 10;
 
-// The note of a dead letter is a DeadNote and these texts: `what`, the error, and each effect.
+// Describes the call of a dead letter that is kept by its caller. The key of the callee follows.
+struct CalleeHead {
+  uint64_t type;
+  uint64_t interface_id;
+  uint64_t method_id;
+};
+// Such a letter names this interface, which no actor has. So a node that ignores the CalleeHead
+// cannot tell the call to the wrong actor.
+constexpr uint64_t kSeeCalleeHead = 1;
+
+// The note of a dead letter is a DeadNote and these texts: `what`, the error, and each effect. A
+// CalleeHead may follow.
 std::string NoteOf(const DeadLetter& dead, Letter::Kind kind) {
   std::string out(BytesOfNote(DeadNote{.at_ms = absl::ToUnixMillis(dead.at),
                                        .effects = static_cast<uint32_t>(dead.effects.size()),
@@ -22,6 +33,9 @@ std::string NoteOf(const DeadLetter& dead, Letter::Kind kind) {
   append(dead.what);
   append(dead.error);
   for (const std::string& effect : dead.effects) append(effect);
+  if (dead.callee.type == 0) return out;
+  AppendFlat(CalleeHead{dead.callee.type, dead.interface_id, dead.method_id}, out);
+  append(dead.callee.key);
   return out;
 }
 
@@ -43,17 +57,30 @@ DeadLetter Decode(const Letter& letter) {
                  .caller = ActorId(call.caller),
                  .interface_id = call.interface_id,
                  .method_id = call.method_id,
-                 .params = letter.params()};
+                 .params = letter.params(),
+                 .metadata = call.metadata};
   while (out.effects.size() < note.effects && (out.effects.empty() || !in.empty()))
     out.effects.push_back(take());
+  if (CalleeHead callee; call.interface_id == kSeeCalleeHead && TakeFlat(in, callee)) {
+    out.caller = out.actor;
+    out.callee = {callee.type, take()};
+    out.interface_id = callee.interface_id;
+    out.method_id = static_cast<uint16_t>(callee.method_id);
+  }
   return out;
 }
 
 // Returns the one-way call for a retry. It asks for no reply, because the first call has had one if
 // it wanted one.
-Letter ToldAgain(const Letter& dead) {
-  Letter::Content call = dead.content();
-  call.kind = dead.note<DeadNote>().was_returned ? Letter::Kind::kReturned : Letter::Kind::kCall;
+Letter ToldAgain(const Letter& letter, const DeadLetter& dead) {
+  Letter::Content call = letter.content();
+  if (dead.callee.type != 0) {
+    call.caller = dead.caller;
+    call.target = dead.callee;
+    call.interface_id = dead.interface_id;
+    call.method_id = dead.method_id;
+  }
+  call.kind = letter.note<DeadNote>().was_returned ? Letter::Kind::kReturned : Letter::Kind::kCall;
   call.note = {};
   // The retry needs another name, or a call that has crashed a node would be refused without a try.
   call.descent += 1;
@@ -76,6 +103,7 @@ void DeadLetters::Add(const Letter::Postmark& postmark, Letter::Content call,
                       const DeadLetter& dead) {
   const std::string note = NoteOf(dead, std::exchange(call.kind, Letter::Kind::kDead));
   call.note = note;
+  if (dead.callee.type != 0) call.interface_id = kSeeCalleeHead;
   Letter letter(call);
   letter.Stamp(postmark);
   Load(log_.Add(std::move(letter)));
@@ -96,7 +124,7 @@ std::vector<Letter> DeadLetters::ForEach(absl::FunctionRef<Visit(const DeadLette
     const Visit choice = visit(dead);
     if (choice == Visit::kStop) break;
     const bool retries = choice == Visit::kRetry && dead.may_be_retried();
-    if (retries) retried.push_back(ToldAgain(*at->second));
+    if (retries) retried.push_back(ToldAgain(*at->second, dead));
     at = retries || choice == Visit::kDiscard ? Remove(at) : std::next(at);
   }
   return retried;

@@ -1,13 +1,14 @@
 // DeadLetters: the work of one shard's actors that has failed while nobody waited for it. It is
 // kept until an operator retries or discards it (docs/channels.md R7).
 //
-// A one-way call becomes a dead letter if it throws an undeclared error, or is refused for a week.
-// So does a run that throws after an effect, if it is a reminder, a notice, or a call whose client
-// may not hear of the error.
+// A one-way call becomes a dead letter if it throws, or is refused for a week. So does a run that
+// throws after an effect, if it is a reminder, a notice, or a call whose client may not hear of the
+// error. A run with an effect that succeeds leaves one for each error that it has not awaited, and
+// for each recorded effect that its replay was allowed to omit.
 //
 // Dead letters are in the shard's ChannelLog, so they are replicated, on disk and in backups like
-// the calls that still wait. They are erased with their actor. After a change, the caller must ask
-// for a batch. Does no I/O and reads no clock.
+// the calls that still wait. Only an erasure from outside takes them with their actor. After a
+// change, the caller must ask for a batch. Does no I/O and reads no clock.
 #pragma once
 
 #include <map>
@@ -22,17 +23,20 @@
 namespace troupe {
 
 struct DeadLetter {
-  Id128 id = {};     // Unique in the cluster.
-  absl::Time at;     // When it has failed, by the wall clock.
-  std::string what;  // Such as "Account.deposit on Account/bob" or "a reminder of Shop/s".
-  std::string error;
+  Id128 id = {};          // Unique in the cluster.
+  absl::Time at = {};     // When it has failed, by the wall clock.
+  std::string what = {};  // Such as "Account.deposit on Account/bob" or "a reminder of Shop/s".
+  std::string error = {};
   // The changes that its run has made elsewhere before it failed. A retry would repeat them.
   std::vector<std::string> effects = {};
-  // These describe the call. For a reminder or notice, only `actor` is set.
-  ActorId actor, caller = {};
+  ActorId actor = {};  // Keeps the dead letter in its shard.
+  // These describe the call, if there is one. It went to `callee`, or to `actor` if that is not
+  // set.
+  ActorId caller = {}, callee = {};
   uint64_t interface_id = 0;
   uint16_t method_id = 0;
   Payload params = {};
+  CallMetadata metadata = {};
 
   bool may_be_retried() const { return effects.empty(); }
 };
@@ -49,8 +53,8 @@ class DeadLetters {
 
   // Lists a dead letter that is already in the log.
   void Load(HeldLetter& dead);
-  // Stores `call` as a dead letter, with the time and the texts of `dead`. The postmark gives it
-  // its id.
+  // Stores `call` as a dead letter, with the time, the texts and the callee of `dead`. The postmark
+  // gives it its id.
   void Add(const Letter::Postmark& postmark, Letter::Content call, const DeadLetter& dead);
 
   enum class Visit : uint8_t { kKeep, kStop, kDiscard, kRetry };

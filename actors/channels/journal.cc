@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/call_origin.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
+#include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/hash_input.h"
@@ -51,7 +53,15 @@ class Journal::OpenQuery {
     if (known != nullptr && known->note.outcome == Ending::kGone)
       journal.pending_places_.insert(*(place = known->note.heard));
   }
-  ~OpenQuery() { Close(); }
+  ~OpenQuery() {
+    if (query.kind == Query::Kind::kEffect && !closed_ && !is_stale()) {
+      journal_->execution_->task_group().Add(
+          Failed(absl::StrCat("the request ", key.callee.key,
+                              " was dropped before its answer, and may or may not have arrived: "
+                              "await the task of Fetch()")));
+    }
+    Close();
+  }
 
   bool is_stale() const { return journal_->executions_ != execution_; }
 
@@ -392,12 +402,16 @@ kj::Promise<Payload> Journal::Call(Ask&& ask) {
     claimed_.push_back(ask.key.callee);
   }
   Step* const known = Match(ask.key, ask.is_effect);
-  if (known != nullptr && !known->awaits_answer()) return Replay(*known);
+  if (known != nullptr && known->note.outcome == Ending::kResults) return Replay(*known);
   if (known == nullptr && !ask.has_begun && !catching_up()) {
-    if (auto why = WhyFull()) return *std::move(why);
+    if (auto why = WhyFull()) return RejectedCall(*std::move(why));
   }
   Wait wait{std::move(ask), shard_->host_.clock().Recent()};
   auto answer = wait.fulfiller.MakePromise();
+  if (known != nullptr && !known->awaits_answer()) {
+    HandOutAnswer(*known, std::move(wait));
+    return answer;
+  }
   open_bytes_ += wait.ask.params.size_bytes();
   known != nullptr ? known->waits.push_back(std::move(wait)) : Enqueue(std::move(wait));
   return answer;
@@ -488,8 +502,9 @@ void Journal::Decline(Wait&& wait, kj::Exception why) {
     Refuse(kj::mv(why));
     return HandOut(kAfterAll, kj::mv(wait.fulfiller), Payload());  // Keeps the method waiting.
   }
-  Step& step = Record(std::move(wait.ask.key), Ending::kError, EncodeOutcome(kj::cp(why)));
-  HandOut(step.note.heard = ++places_, kj::mv(wait.fulfiller), kj::mv(why));
+  Step& step = Record(StepKey(wait.ask.key), Ending::kError, EncodeOutcome(kj::mv(why)));
+  step.note.heard = ++places_;
+  HandOutAnswer(step, std::move(wait));
 }
 
 void Journal::Hear(ActorView callee, const StepNote& answer, Payload params) {
@@ -521,7 +536,7 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
     outcome_bytes_ += (step.outcome = params).size_bytes();
     for (Wait& wait : waits) {
       open_bytes_ -= wait.ask.params.size_bytes();
-      HandOut(step.note.heard, kj::mv(wait.fulfiller), DecodeOutcome(outcome, params));
+      HandOutAnswer(step, std::move(wait));
     }
   } else {
     step.note.outcome = Ending::kRefusal;
@@ -538,6 +553,26 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
   Share();
   SendReady(lane);
   if (was_catching_up) GoOn();
+}
+
+// Hands out the outcome of a call. If that is the error of an effect, it is kept with all that a
+// dead letter needs, because the method may have dropped its task, or may never await it.
+void Journal::HandOutAnswer(const Step& step, Wait&& wait) {
+  CallOutcome outcome = DecodeOutcome(step.note.outcome, step.outcome);
+  const Ask& ask = wait.ask;
+  TaskGroup::Note unawaited;
+  if (outcome.error() != nullptr && ask.is_effect) {
+    DeadLetter call{.what = Describe(ask.key),
+                    .actor = actor_,
+                    .callee = ask.key.callee,
+                    .interface_id = ask.key.interface_id,
+                    .method_id = ask.key.method_id,
+                    .params = ask.params,
+                    .metadata = ask.header.metadata};
+    if (step.note.is_effect) call.effects = {call.what + " (failed, perhaps halfway)"};
+    unawaited = execution_->task_group().Add(*outcome.error(), std::move(call));
+  }
+  HandOut(step.note.heard, kj::mv(wait.fulfiller), std::move(outcome), std::move(unawaited));
 }
 
 // Ends the open calls to shards that are lost: these answer no more, and nobody knows whether the
@@ -578,13 +613,17 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
       co_await caught_up;
       if (open.is_stale()) co_await Fail(ExecutionEnded());
     }
-    if (auto why = WhyFull()) co_await Fail(*std::move(why));
+    if (auto why = WhyFull()) {
+      open.Close();
+      co_await Fail(*std::move(why));
+    }
     SetEffect(Record(StepKey(open.key), Ending::kOpen, {}), true);
     Share();
   }
   CallOutcome outcome;
   for (absl::Duration pause; !refusal_;) {
-    auto attempt = kj::evalNow([&open] { return open.query.attempt(); });
+    // The tasks that do the work are troupe's. Only this one tells the run of an error.
+    auto attempt = kj::evalNow([&open] { return TaskGroup().Run(open.query.attempt); });
     auto got = co_await Settled(attempt);
     if (open.is_stale()) co_await Fail(ExecutionEnded());
     if (got.ok()) {
@@ -678,8 +717,10 @@ kj::Promise<Payload> Journal::InOrder(uint32_t place, CallOutcome&& outcome) {
   return answer;
 }
 
-void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome) {
-  heard_.emplace_hint(heard_.end(), place, Heard{kj::mv(fulfiller), std::move(outcome)});
+void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome,
+                      TaskGroup::Note unawaited) {
+  heard_.emplace_hint(heard_.end(), place,
+                      Heard{kj::mv(fulfiller), std::move(outcome), std::move(unawaited)});
   settle_next_.RequestBeforeLast();
 }
 
@@ -692,7 +733,12 @@ void Journal::SettleNext() {
   auto next = heard_.extract(heard_.begin());
   if (next.mapped().fulfiller.waiting() && next.key() != kAtOnce && next.key() != kAfterAll)
     last_place_ = next.key();
-  Settle(next.mapped().fulfiller, std::move(next.mapped().outcome));
+  auto& [fulfiller, outcome, unawaited] = next.mapped();
+  if (kj::Exception* const error = outcome.error()) {
+    fulfiller.Reject(kj::mv(*error), std::move(unawaited));
+  } else {
+    Settle(fulfiller, std::move(outcome));
+  }
   if (!heard_.empty()) settle_next_.RequestBeforeLast();
 }
 
@@ -735,6 +781,16 @@ std::vector<std::string> Journal::DescribeEffects() const {
                                step->note.outcome == Ending::kOpen    ? " (no outcome yet)"
                                : step->note.outcome == Ending::kError ? " (failed, perhaps halfway)"
                                                                       : ""));
+  }
+  return out;
+}
+
+std::vector<std::string> Journal::DescribeOmittedEffects() const {
+  std::vector<std::string> out;
+  if (unmade_effects_ == 0) return out;
+  for (const auto& [name, step] : steps_) {
+    if (step.note.is_effect && !step.made)
+      out.push_back(Describe(*step.callee, step.interface_id, step.method_id));
   }
   return out;
 }

@@ -94,6 +94,9 @@ class Journal : public std::enable_shared_from_this<Journal> {
     // hears no more outcomes, and must be undone with the error refusal(). Its code may be on the
     // stack.
     virtual void OnRefused() = 0;
+    // Keeps the errors of effects until the run awaits them. For a call, the source is a
+    // DeadLetter.
+    virtual const TaskGroup& task_group() const = 0;
 
    protected:
     ~Execution() = default;
@@ -168,6 +171,8 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // Call it before Attach().
   void AcceptRecordedEffects() { accepts_ = true; }
   bool accepts_recorded_effects() const { return accepts_; }
+  // Returns the recorded effects that this execution has not made. Call it before Detach().
+  std::vector<std::string> DescribeOmittedEffects() const;
   std::vector<std::string> DescribeEffects() const;  // The first few, and the number of the rest.
   std::string DescribeWait() const;                  // Empty if no step is open.
   // Returns the last few actors that a module has called for this run. The module may hold a claim
@@ -222,6 +227,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   struct Heard {
     Fulfiller<Payload> fulfiller;
     CallOutcome outcome;
+    TaskGroup::Note unawaited;  // Of an error.
   };
 
   // ---- For Journals
@@ -249,6 +255,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void Send(Lane& lane, Wait&& wait, ShardId to, absl::Time deadline);
   void Decline(Wait&& wait, kj::Exception why);
   void Conclude(Step& step, Ending outcome, bool is_effect, Payload params);
+  void HandOutAnswer(const Step& step, Wait&& wait);
 
   // ---- Queries
   Task<Payload> Perform(StepKey&& key, Query&& query, const Step* known);
@@ -262,7 +269,8 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void GoOn();
   kj::Promise<Payload> Replay(const Step& step);
   kj::Promise<Payload> InOrder(uint32_t place, CallOutcome&& outcome);
-  void HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome);
+  void HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome,
+               TaskGroup::Note unawaited = {});
   void SettleNext();
 
   Journals* shard_;  // Null once the run has ended, or the shard no longer serves.

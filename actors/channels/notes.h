@@ -34,7 +34,8 @@ struct ReplyNote {
   uint32_t lapses = UINT32_MAX;
   // If set, the reply is a *receipt*: a call of `method` whose parameters are the part's own bytes.
   // It does not have the outcome, so an error is treated like that of any one-way call.
-  uint64_t receipt = false;
+  uint32_t receipt = false;
+  uint32_t ignores_declared_errors = false;  // See TellOptions. Only in a call that wants no reply.
 
   bool wanted() const { return outcome == Ending::kOpen; }
   // Returns true if an error goes to the caller's part, and so leaves no dead letter.

@@ -376,6 +376,7 @@ void LocalShard::StopServing() {
   activations_.StopAll();
   channels_ = nullptr;
   next_batch = {};
+  failing_work = {};
 }
 
 // ---- Activations and the parts of modules

@@ -124,6 +124,7 @@ class LocalShard final : private ActorSource,
     const DeadLetters& dead = channels_->dead_letters();
     out.Add(dead.size(), [&dead] { return dead.DescribeOne(); });
   }
+  using ActivationShard::failing_work;
   std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
   // Begins to hand the shard over to the in-sync replica `to`. Returns false if this is not
   // possible now.
@@ -215,10 +216,7 @@ class LocalShard final : private ActorSource,
     channels().StoreOutcome(call, outcome, idempotency_ttl);
   }
   kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
-  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                      std::vector<std::string> effects, const InboundCall* call) override {
-    channels().KeepDeadLetter(actor, std::move(what), error, std::move(effects), call);
-  }
+  void KeepDeadLetter(DeadLetter dead) override { channels().KeepDeadLetter(std::move(dead)); }
   bool HasDeadLetters(const ActorId& actor) const override {
     return channels_ != nullptr && channels_->dead_letters().HasAnyOf(actor);
   }

@@ -319,13 +319,13 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
   DeadLetter dead{.at = actors_.WallNow(),
                   .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
                   .error = Words(failure),
-                  .effects = journal ? journal->DescribeEffects() : std::vector<std::string>(),
-                  .actor = {}};
-  if (letter.dropped || IsDeclared(letter, failure))
+                  .effects = journal ? journal->DescribeEffects() : std::vector<std::string>()};
+  if (letter.dropped ||
+      (ReplyNoteOf(letter).ignores_declared_errors && IsDeclared(letter, failure)))
     return host_.log().Debug("a one-way call has failed",
                              {{"call", dead.what}, {"error", dead.error}});
   if (!MayBeMadeUp(letter, failure) && !Mutated(kDeadLetterDropped))
-    return Keep(letter.postmark(), call, std::move(dead));
+    return Keep(letter.postmark(), call, dead);
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Warning("a one-way call is dropped: its callee does not exist or does not allow it",
                         {{"call", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
@@ -341,7 +341,7 @@ bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure)
 // ---- Dead letters
 
 void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content& call,
-                         DeadLetter dead) {
+                         const DeadLetter& dead) {
   dead_.Add(postmark, call, dead);
   MarkDirty();
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
@@ -350,22 +350,19 @@ void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content
   }
 }
 
-void ShardChannels::KeepDeadLetter(const ActorId& actor, std::string what,
-                                   const kj::Exception& error, std::vector<std::string> effects,
-                                   const InboundCall* call) {
-  Letter::Content content{.target = actor};
-  if (call != nullptr && call->params().size_bytes() <= kOneWayCallBytesMax) {
-    content.interface_id = call->header().interface_id;
-    content.method_id = call->header().method_id;
-    content.params = call->params().words();
+void ShardChannels::KeepDeadLetter(DeadLetter dead) {
+  if (dead.params.size_bytes() > kOneWayCallBytesMax) {
+    dead.params = {};
+    if (dead.effects.empty()) dead.effects = {"none, but the call is too large to be kept"};
   }
+  dead.at = actors_.WallNow();
+  const Letter::Content call{.target = dead.actor,
+                             .interface_id = dead.interface_id,
+                             .method_id = dead.method_id,
+                             .params = dead.params.words(),
+                             .metadata = dead.metadata};
   ++last_.seq;
-  Keep({log_.sender(), last_, id_, id_}, content,
-       {.at = actors_.WallNow(),
-        .what = std::move(what),
-        .error = Words(error),
-        .effects = std::move(effects),
-        .actor = {}});
+  Keep({log_.sender(), last_, id_, id_}, call, dead);
 }
 
 void ShardChannels::EraseDeadLetters(const ActorId& actor) {

@@ -74,8 +74,7 @@ class ShardChannels final : private Deliveries::Owner,
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
 
-  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                      std::vector<std::string> effects, const InboundCall* call);
+  void KeepDeadLetter(DeadLetter dead);
   void EraseDeadLetters(const ActorId& actor);
 
   // ---- For operators
@@ -139,7 +138,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
   bool IsDeclared(const Letter& told, const kj::Exception& failure) const;
-  void Keep(const Letter::Postmark& postmark, const Letter::Content& call, DeadLetter dead);
+  void Keep(const Letter::Postmark& postmark, const Letter::Content& call, const DeadLetter& dead);
   void LoadKept(HeldLetter& letter);
   void LookForCongestion(absl::Time now);
   void LookAtFloors(absl::Time now);

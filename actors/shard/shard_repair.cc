@@ -59,6 +59,7 @@ class ShardRepair {
       bytes += dead.params.size_bytes();
       auto entry = AddEntry(dead, dead.at, dead.error);
       if (entry && dead.caller.type != 0) entry->setCaller(NameOf(dead.caller, &map_).c_str());
+      if (entry && dead.callee.type != 0) entry->setType(dead.callee.type);
       return !changes ? Visit::kKeep : action_ == Action::RETRY ? Visit::kRetry : Visit::kDiscard;
     });
   }
@@ -109,7 +110,8 @@ class ShardRepair {
     out.setInterface(work.interface_id);
     out.setMethod(work.method_id);
     text_bytes_ += out.totalSize().wordCount * sizeof(capnp::word);
-    if (action_ == Action::SHOW &&
+    // No schema says where the secrets are in the parameters of a module's method.
+    if (action_ == Action::SHOW && work.interface_id != kActivationInterface &&
         params_bytes_ + work.params.size_bytes() <= kShownParamsBytesMax) {
       params_bytes_ += work.params.size_bytes();
       out.setParams(DataOf(work.params.bytes()));

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -62,6 +61,7 @@ void ObjectMailbox::Proceed() {
   if (busy_ || object_.get() == nullptr || waiting_.empty()) return;
   busy_ = true;
   const UserCode::Scope scope(code_);
+  const TaskGroup::Scope no_group({});  // The first caller's work may end before this task does.
   running_ = RunAll().AsPromise().eagerlyEvaluate([this](kj::Exception&& e) {
     host_.log().Error("an object's calls ended", {{"object", name_}, {"error", Words(e)}});
   });
@@ -105,22 +105,25 @@ Task<void> ObjectMailbox::RunAll() {
 
 Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
   auto context = kj::heap<MethodContext>(call.params(), kj::addRef(*origin_));
+  const TaskGroup tasks = TaskGroup::Begin();
   auto done = RunAs(code, [&] {
+    const TaskGroup::Scope scope(tasks);
     const auto& header = call.header();
     return object_->server()
         .dispatchCall(header.interface_id, header.method_id, AnyCall(*context))
         .promise;
   });
   auto settled = co_await Settled(done);
+  if (open_.get() == nullptr) co_return;  // End() has already answered the call.
   kj::Maybe<kj::Exception> failure;
   if (!settled.ok()) failure = kj::mv(settled.error());
-  Finish(context->Outcome(failure, [&] { return absl::StrCat("a call to ", name_); }));
+  // Such an object has no state that a failure would undo, so its caller hears of each error.
+  Finish(context->End({call, owner_.type(), &tasks}, failure,
+                      [&] { return absl::StrCat("a call to ", name_); }));
 }
 
 void ObjectMailbox::Finish(CallOutcome&& outcome) {
-  if (open_.get() == nullptr) return;  // End() has already answered the call.
   auto call = kj::mv(open_);
-  call->NoteEnd();
   if (const auto* failure = outcome.error()) {
     const auto error = kj::cp(*failure);
     call->Finish(std::move(outcome));
@@ -132,7 +135,10 @@ void ObjectMailbox::Finish(CallOutcome&& outcome) {
 
 void ObjectMailbox::End(const kj::Exception& why) {
   if (std::exchange(ended_, true)) return;
-  Finish(kj::cp(why));
+  if (open_.get() != nullptr) {
+    open_->NoteEnd();
+    Finish(kj::cp(why));
+  }
   for (auto& item : std::exchange(waiting_, {})) {
     if (item.call.get() != nullptr) item.call->Finish(kj::cp(why));
   }

@@ -16,6 +16,7 @@
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/method_context.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -33,7 +34,8 @@ class ObjectMailbox final : public kj::Refcounted {
     // Called when a call to the object has failed, after its caller has got the error. Also called
     // when other work (see Run()) has failed; `call` is then null.
     virtual void OnError(const InboundCall* call, const kj::Exception& error) = 0;
-    virtual void OnIdle() {}  // Nothing runs or waits any more.
+    virtual void OnIdle() {}                                   // Nothing runs or waits any more.
+    virtual const ActorType* type() const { return nullptr; }  // Only a pool has one.
 
    protected:
     ~Owner() = default;

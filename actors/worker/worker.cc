@@ -348,6 +348,10 @@ WorkerStatus Worker::status() const {
     local_shard->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
     local_shard->activations().AddPausedRuns(now, out.paused_runs);
     local_shard->AddDeadLetters(out.dead_letters);
+    local_shard->failing_work.ForEach(WallNow(), [&](const ActorId& actor, const auto& work) {
+      out.FailingOf(work.what).Add(1,
+                                   [&] { return absl::StrCat(NameOf(actor), ": ", work.error); });
+    });
     out.activations += local_shard->activations().size();
     out.stored_actors += local_shard->stored_actors();
     out.serving += serves;

@@ -21,6 +21,10 @@ std::vector<std::string> WorkerStatus::Notices() const {
                                    longest_wait.where));
   }
   if (!stuck_letters.empty()) notices.push_back(stuck_letters);
+  for (const auto& [what, tally] : failing) {
+    notices.push_back(absl::StrCat(what, " keeps failing, and is retried: ", tally.count,
+                                   ", such as at ", tally.examples.front()));
+  }
   if (refused_lately > 0) {
     notices.push_back(absl::StrCat(
         "calls that were refused or missed their deadlines in the last 2 s: ", refused_lately));
@@ -40,6 +44,10 @@ std::vector<std::string> WorkerStatus::Notices() const {
     notices.push_back(absl::StrCat("it is still reading ", restoring, " shards from its disk"));
   }
   return notices;
+}
+
+Tally& WorkerStatus::FailingOf(const std::string& what) {
+  return failing[failing.size() < kFailingShown || failing.contains(what) ? what : "other work"];
 }
 
 void WorkerStatus::Add(const WorkerStatus& more) {
@@ -64,6 +72,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   slow.insert(more.slow.begin(), more.slow.end());
   paused_runs.Add(more.paused_runs);
   dead_letters.Add(more.dead_letters);
+  for (const auto& [what, tally] : more.failing) FailingOf(what).Add(tally);
   last_backup = std::max(last_backup, more.last_backup);
   told_waiting += more.told_waiting;
   told_failures += more.told_failures;

@@ -45,6 +45,7 @@ struct WorkerStatus {
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
+  std::map<std::string, Tally> failing = {};  // See FailingWork. By ActorAccess::Failing::what.
   // The time of the newest backup that a replica on this worker knows of.
   absl::Time last_backup = absl::UnixEpoch();
   std::set<std::string> awaited = {};  // The nodes for whose replicas the `unchecked` wait.
@@ -54,6 +55,7 @@ struct WorkerStatus {
   Latencies flushes = {};      // See WorkerSelf::flushes.
 
   void Add(const WorkerStatus& more);
+  Tally& FailingOf(const std::string& what);  // Beyond kFailingShown kinds, the rest share a tally.
   // Returns what is wrong for callers, each as a sentence without a full stop.
   std::vector<std::string> Notices() const;
 };
@@ -62,6 +64,7 @@ inline constexpr absl::Duration kStalled = absl::Seconds(1);
 // after this time, which is shorter than kStalled.
 inline constexpr absl::Duration kStartsSlowly = absl::Milliseconds(200);
 inline constexpr size_t kSuspendedShown = 16;
+inline constexpr size_t kFailingShown = 32;
 inline constexpr size_t kLongTurnsShown = 16;
 
 }  // namespace troupe

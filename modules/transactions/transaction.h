@@ -7,9 +7,10 @@
 //   co_await moved;
 //
 // The body may run several times: if another transaction has locked an actor that the body needs,
-// the body starts again. So the body must do nothing but make calls through `tx`, and must set its
-// results again in each run. If the body throws, no actor is changed, and Transact() rejects with
-// the same error. Otherwise, Transact() resolves to the result of the body.
+// the body starts again. So the body must set its results again in each run, and cannot change
+// anything but through `tx`: other calls that may change an actor, Tell() and Fetch() fail. If the
+// body throws, or a call has failed that it has not awaited, no actor is changed, and Transact()
+// rejects with that error. Otherwise, Transact() resolves to the result of the body.
 //
 // The transaction locks each actor that it calls, from the first call until the end of the
 // transaction. All other calls to a locked actor wait, also calls that only read. See
@@ -19,7 +20,8 @@
 //
 // Use a transaction only on the event loop of the client or actor that began it. If you drop the
 // Task that Transact() returned, the transaction is given up. But if the commit was already under
-// way, the transaction may still take effect.
+// way, the transaction may still take effect. In a method, that counts as an error that nobody has
+// awaited (docs/guarantee.md).
 #pragma once
 
 #include <concepts>

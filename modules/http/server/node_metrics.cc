@@ -156,8 +156,13 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
             "Runs on this node that have had an effect and cannot go on. Each holds its actor.",
             static_cast<double>(sum.paused_runs.count));
     out.Add("troupe_dead_letters", "gauge",
-            "Failed one-way calls, reminders and notices that this node keeps for an operator.",
+            "Work that has failed while nobody waited for it, and that this node keeps for an "
+            "operator.",
             static_cast<double>(sum.dead_letters.count));
+    out.Begin("troupe_work_failing", "gauge",
+              "Reminders and steps of workflows on this node that keep failing, and are retried.");
+    for (const auto& [what, tally] : sum.failing)
+      out.Add({{"what", what}}, static_cast<double>(tally.count));
     out.Add(
         "troupe_last_backup_timestamp_seconds", "gauge",
         "When the cluster's last backup was made, as a Unix time. 0 if this node knows of none.",

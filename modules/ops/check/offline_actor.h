@@ -77,6 +77,7 @@ class OfflineActor final : private ModuleContext, public ActorAccess {
   void Require(Turn, std::string_view called) const override;
   void Commit() override { Refuse("Commit()"); }
   void StartTurn(PartTurn) override { Refuse("StartTurn()"); }
+  void NoteFailing(Failing) override {}
 
   Host& host_;
   Registry& registry_;

@@ -134,6 +134,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   }
 
   // An error may have left the object in any state, so the next call gets a new object.
+  const ActorType* type() const override { return &type_; }
   void OnError(const InboundCall*, const kj::Exception& error) override {
     spent_ = true;
     mailbox_.End(error);

@@ -66,7 +66,7 @@ class PresencePart final : public DeepPart {
   WakeTime NextWake() const override { return Book().NextWake(); }
   void Wake(absl::Time, std::optional<std::string_view>) override;
   void OnTurnEnd(Next next) override;
-  bool TakesFailure(const kj::Exception& failure) override;
+  bool TakesFailure(const kj::Exception& failure, Next next) override;
   Names names() const override { return {"a join or leave", "OnJoin or OnLeave"}; }
   void OnErase() override { Book().Clear(); }
 
@@ -170,7 +170,7 @@ void PresencePart::OnTurnEnd(Next next) {
   if (next == Next::kGoOn) Book().EndEvent(event_.user);
 }
 
-bool PresencePart::TakesFailure(const kj::Exception& failure) {
+bool PresencePart::TakesFailure(const kj::Exception& failure, Next) {
   if (!event_.joins) return false;
   if (Book().Find(event_.user).event == 0) return true;  // The turn has erased the actor.
   BookNow().Refuse(event_.user, std::string(AnswerOf(failure).bytes()));

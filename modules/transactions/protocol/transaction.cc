@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
@@ -30,6 +31,9 @@ class TransactionRun {
     // actor drops one, keep the locks: the method that began the transaction may run again on
     // another node, and then still needs them.
     const bool by_client = scope_->self().type == 0;
+    if (stage_ != Stage::kOver) {
+      caller_.Add(Failed("a transaction was dropped before its end: await the task of Transact()"));
+    }
     if (stage_ != Stage::kRunning || !by_client) return;
     if (origin_.get() == nullptr || scope_->host() == nullptr) return;
     // Send the requests, but do not wait for the answers.
@@ -40,7 +44,7 @@ class TransactionRun {
   Task<void> Run();
 
  private:
-  enum class Stage : uint8_t { kRunning, kDeciding, kOver };
+  enum class Stage : uint8_t { kRunning, kDeciding, kPausing, kOver };
   enum Next : uint64_t { kRunAgain, kGiveUp };
 
   Id128 IdOf(uint64_t run, uint16_t method = kTransactedMethod) const {
@@ -60,6 +64,7 @@ class TransactionRun {
   kj::Own<CallScope> scope_;
   TransactionBody body_;
   TransactOptions options_;
+  const TaskGroup caller_ = TaskGroup::Current();
   absl::Time began_;
   std::string why_;  // Why the last run was not committed.
   int64_t age_ = 0;
@@ -111,7 +116,10 @@ Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
   for (uint64_t run = 0;; ++run) {
     Begin(run);
-    auto body = kj::evalNow([this] { return body_(*transaction_); });
+    auto body = kj::evalNow([this] {
+      const TaskGroup::Scope scope(origin_->body());
+      return body_(*transaction_);
+    });
     auto ended = body.exclusiveJoin(origin_->Lost());
     auto outcome = co_await Settled(ended);
     origin_->Close();
@@ -125,6 +133,8 @@ Task<void> TransactionRun::Run() {
     } else {
       KJ_IF_MAYBE (e, origin_->unknown()) failure = kj::cp(*e);
     }
+    const std::vector<TaskGroup::Unawaited> unawaited = origin_->body().Close();
+    if (failure == nullptr && !unawaited.empty()) failure = kj::cp(unawaited.front().error);
     const bool succeeded = !origin_->lost() && failure == nullptr;
     if (succeeded && !origin_->has_participants()) {
       stage_ = Stage::kOver;
@@ -174,12 +184,14 @@ Task<void> TransactionRun::Run() {
       }
       co_await Fail(kj::mv(why));
     }
+    stage_ = Stage::kPausing;
     auto later = scope_->Sleep(pause);
     co_await later;
   }
 }
 
 kj::Maybe<kj::Exception> Check(const TransactOptions& options) {
+  if (TaskGroup::CurrentMayRunAgain()) return NotInTransactionBody("begin another transaction");
   if (options.limit > absl::ZeroDuration() && options.limit <= kLockLimitMax) return nullptr;
   return Failed(absl::StrCat("TransactOptions::limit must be from 1ms to ",
                              absl::FormatDuration(kLockLimitMax), ", got ",
@@ -190,7 +202,8 @@ kj::Maybe<kj::Exception> Check(const TransactOptions& options) {
 
 kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, TransactionBody body,
                                  TransactOptions options) {
-  if (auto refusal = Check(options); refusal != nullptr) return kj::mv(KJ_ASSERT_NONNULL(refusal));
+  if (auto refusal = Check(options); refusal != nullptr)
+    return RejectedCall(kj::mv(KJ_ASSERT_NONNULL(refusal))).ignoreResult();
   auto run = kj::heap<TransactionRun>(kj::mv(scope), kj::mv(body), options);
   auto task = run->Run().AsPromise();
   return task.attach(kj::mv(run));

@@ -46,7 +46,8 @@ class TransactionLock final : public Holder {
  private:
   bool Refuses(kj::Own<InboundCall>& call) override;
   void OnTurn(const Claim& claim) override;
-  Payload Wrap(const CallOutcome& outcome) const override;
+  Payload Wrap(const CallOutcome& outcome) override;
+  void RefuseWithoutObject(kj::Own<InboundCall> call) override;
   void Look(absl::Time now) override;
   absl::Time NextLook() const override;
   void EndSoon() override {
@@ -92,6 +93,7 @@ class TransactionLock final : public Holder {
   absl::Duration patience_;  // How long the open question may take. Zero if none is open.
   absl::Time gives_way_at_;  // From then on, the lock is overdue if others wait.
   LockAllowance allowance_;
+  bool has_failed_call_ = false;  // A call under this lock has failed on this primary.
 };
 
 // Takes over a lock that the previous primary had.
@@ -112,6 +114,7 @@ void TransactionLock::Begin(ActorLock lock) {
   const bool distrusted = lock.owner != 0 && self_.worker.registry().judges_callers();
   gives_way_at_ = distrusted ? since_ + allowance_.Of(lock.owner, since_) : absl::InfiniteFuture();
   patience_ = absl::ZeroDuration();
+  has_failed_call_ = false;
   lock_ = std::make_shared<const ActorLock>(std::move(lock));
 }
 
@@ -222,7 +225,8 @@ void TransactionLock::OnTurn(const Claim& claim) {
 
 // Returns the answer to a call of the transaction. The answer is also this actor's vote to commit.
 // So the answer is sent only when all in-sync replicas have the tentative state and the lock.
-Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
+Payload TransactionLock::Wrap(const CallOutcome& outcome) {
+  has_failed_call_ |= outcome.error() != nullptr;
   TransactedAnswer::Done done{lock_->grant, Payload()};
   if (const auto* results = outcome.results()) {
     done.outcome.emplace<Payload>(*results);
@@ -230,6 +234,22 @@ Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
     done.outcome.emplace<kj::Exception>(kj::cp(*outcome.error()));
   }
   return Encode(TransactedAnswer{std::move(done)});
+}
+
+// If a failover or a move has ended the object, the body runs again. If a failed call has, it would
+// only fail again.
+void TransactionLock::RefuseWithoutObject(kj::Own<InboundCall> call) {
+  if (!has_failed_call_) {
+    const TransactedAnswer gone{
+        TransactedAnswer::Gone{absl::StrCat(self_.Name(), " has moved to another node")}};
+    return calls_.Answer(kj::mv(call), Encode(gone));
+  }
+  kj::Exception why = Failed(absl::StrCat(
+      self_.Describe(*call),
+      " cannot run: this transaction has changed the actor, and a later call has failed, so the "
+      "actor needs a new object, whose OnActivate() must not see those changes: make the call that "
+      "may fail first"));
+  calls_.Answer(kj::mv(call), Wrap(kj::mv(why)));
 }
 
 // ---- The outcome of a transaction

@@ -68,18 +68,18 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
                                              const SendOptions& options) {
   if (lost()) return kj::NEVER_DONE;
   if (auto refusal = WhyNot(target); refusal != nullptr) {
-    return kj::mv(KJ_ASSERT_NONNULL(refusal));
+    return RejectedCall(kj::mv(KJ_ASSERT_NONNULL(refusal)));
   }
   if (options.id) {
-    return Failed(
+    return RejectedCall(Failed(
         "a call in a transaction cannot have an idempotency key, because each attempt makes it "
         "again: let an actor's method run the transaction, and give the key to the call of that "
-        "method");
+        "method"));
   }
   if (!first_) metadata_ = options.metadata;
   if (scope_->self().type == 0 &&
       options.metadata.Find(kAuthorization) != metadata_.Find(kAuthorization))
-    return Failed("all calls of a transaction must carry the same token");
+    return RejectedCall(Failed("all calls of a transaction must carry the same token"));
   // Derive the call's id deterministically. If another node replays this attempt of the transaction
   // after a failover, the call gets the same id. In any other attempt, it gets a different one.
   const uint64_t ordinal = ordinals_[{target, interface_id, method_id}]++;
@@ -94,7 +94,7 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   const absl::Time now = scope_->host()->clock().Now();
   const absl::Time deadline =
       options.deadline ? std::min(deadline_, now + *options.deadline) : deadline_;
-  auto self = kj::addRef(*this);
+  const TaskGroup::Scope no_group({});  // HandToBody() tells the body of an error.
   auto sent =
       first ? Send(target, std::move(call), id, checksum, deadline, options.metadata)
             : first_answered_.addBranch().then([this, target, call = std::move(call), id, checksum,
@@ -102,21 +102,27 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
                 return Send(target, std::move(call), id, checksum, deadline, std::move(metadata));
               });
   auto known = sent.then([](Payload&& payload) { return DecodeTransactedAnswer(payload); });
-  auto answer =
-      known
-          .then(
-              [this, target](TransactedAnswer&& said) { return OnAnswer(target, std::move(said)); },
-              [this, first](kj::Exception&& e) -> kj::Promise<Payload> {
-                if (unknown_ == nullptr) unknown_ = kj::cp(e);
-                if (first) first_answers_->reject(kj::cp(e));
-                return kj::mv(e);
-              })
-          .fork();
-  // Wait for the answer even if the caller does not, because the commit needs all answers. Stop
-  // waiting if the run can no longer be committed.
-  auto kept = answer.addBranch().ignoreResult().catch_([](kj::Exception&&) {});
-  tasks_.add(kept.exclusiveJoin(lost_.addBranch()));
-  return answer.addBranch().attach(kj::mv(self));
+  return HandToBody(known.then(
+      [this, target](TransactedAnswer&& said) { return OnAnswer(target, std::move(said)); },
+      [this, first](kj::Exception&& e) -> kj::Promise<Payload> {
+        if (unknown_ == nullptr) unknown_ = kj::cp(e);
+        if (first) first_answers_->reject(kj::cp(e));
+        return kj::mv(e);
+      }));
+}
+
+// Waits for the answer even if the body does not, because the commit needs all answers. Stops
+// waiting if the run can no longer be committed.
+kj::Promise<Payload> TransactionOrigin::HandToBody(kj::Promise<Payload> answer) {
+  Fulfiller<Payload>& caller = callers_.emplace_back();
+  auto promised = caller.MakePromise();
+  auto handed = answer.then([&caller](Payload&& results) { caller.Fulfill(std::move(results)); },
+                            [this, &caller](kj::Exception&& error) {
+                              TaskGroup::Note unawaited = body_.Add(error);
+                              caller.Reject(kj::mv(error), std::move(unawaited));
+                            });
+  tasks_.add(handed.exclusiveJoin(lost_.addBranch()));
+  return promised.attach(kj::addRef(*this));
 }
 
 bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {

@@ -5,12 +5,14 @@
 // class whether the run can be committed, and calls Commit() or Release() (docs/protocol.md P6.15).
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <tuple>
 
 #include "kj/async.h"
+#include "troupe/runtime/recycled_promise.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/transactions/transaction.h"
 
@@ -34,6 +36,8 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   // After such an error, the run must not be committed, and the transaction must not run again.
   const kj::Maybe<kj::Exception>& unknown() const { return unknown_; }
 
+  // The tasks of the body. It also keeps the errors of the calls that the body has not awaited.
+  const TaskGroup& body() const { return body_; }
   // Makes all later calls fail.
   void Close() { closed_ = true; }
   // Resolves when all calls are answered, also those for which the transaction's body does not
@@ -59,6 +63,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
 
   void taskFailed(kj::Exception&&) override {}
   kj::Maybe<kj::Exception> WhyNot(const ActorId& target);
+  kj::Promise<Payload> HandToBody(kj::Promise<Payload> answer);
   kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id, uint64_t checksum,
                             absl::Time deadline, CallMetadata metadata);
   kj::Promise<Payload> OnAnswer(const ActorId& target, TransactedAnswer answer);
@@ -85,7 +90,9 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   kj::ForkedPromise<void> lost_;
   kj::Own<kj::PromiseFulfiller<void>> first_answers_;
   kj::ForkedPromise<void> first_answered_;
-  kj::TaskSet tasks_;  // Calls that are not answered yet.
+  const TaskGroup body_ = TaskGroup::Begin(TaskGroup::Kind::kMayRunAgain);
+  std::deque<Fulfiller<Payload>> callers_;  // One for each call.
+  kj::TaskSet tasks_;                       // Calls that are not answered yet.
 };
 
 }  // namespace troupe

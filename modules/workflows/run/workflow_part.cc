@@ -135,6 +135,8 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   const Id128 turn{record->run.hi + record->heard, record->run.lo + record->generation};
   actor.StartTurn({turn, "", [this, &execution = found->second](ActorBase& object) {
                      observer_ = dynamic_cast<TestObserver*>(&object);
+                     // A workflow outlives the turn, and sees to its unawaited errors itself (W3).
+                     const TaskGroup::Scope no_group({});
                      return execution.Advance(object.Unwrapped()).AsPromise();
                    }});
 }
@@ -146,7 +148,7 @@ void WorkflowPart::OnTurnEnd(Next next) {
 }
 
 // The turn was undone. Decides when the workflow is tried again (W2).
-bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
+bool WorkflowPart::TakesFailure(const kj::Exception& failure, Next) {
   if (!turn_) return false;
   given_up_.clear();
   const auto execution = executions_.extract(*turn_);
@@ -209,10 +211,11 @@ void WorkflowPart::BetweenTurns() {
   // The dead letters go to the replicas in one batch with the turn that has caused them.
   for (const GivenUp& one : std::exchange(given_up_, {})) {
     actor.self.shard.KeepDeadLetter(
-        actor.id(),
-        absl::StrCat(one.compensation, " of workflow \"", absl::Utf8SafeCEscape(one.id), "\" of ",
-                     actor.Name()),
-        one.error, {"the step that it should have undone"}, nullptr);
+        {.what = absl::StrCat(one.compensation, " of workflow \"", absl::Utf8SafeCEscape(one.id),
+                              "\" of ", actor.Name()),
+         .error = Words(one.error),
+         .effects = {"the step that it should have undone"},
+         .actor = actor.id()});
   }
   if (std::exchange(was_erased_, false)) held_.ReleaseAll();
   for (const std::string& id : std::exchange(to_review_, {})) Review(id);

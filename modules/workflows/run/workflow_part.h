@@ -48,7 +48,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   uint32_t labels() const override { return histories.Statuses(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
-  bool TakesFailure(const kj::Exception& failure) override;
+  bool TakesFailure(const kj::Exception& failure, Next next) override;
   void BetweenTurns() override;
   Screening Screen(kj::Own<InboundCall>& call) override;
   Payload Handle(InboundCall& reply) override;
