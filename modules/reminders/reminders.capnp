@@ -27,6 +27,10 @@ struct Reminders {
     timeZone @8 :Text;    # A name of the IANA database.
     utcOffset @9 :Int32;  # Of that zone at `due`, in seconds, as the calculating node knew it.
     served @10 :Int64;    # The last due time that has run, or 0.
+
+    # A reminder that has failed waits before it runs again, the longer the more often it has.
+    failures @11 :UInt32;  # Since it has last succeeded.
+    failedAt @12 :Int64;
   }
   enum CatchUp {  # Says what happens to due times that passed while no primary served the shard.
     skip @0;

@@ -7,14 +7,22 @@
 #include "troupe/actors/actor_part.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/type_table.h"
 #include "troupe/reminders/calendar/time_zones.h"
 #include "troupe/reminders/table/reminder_table.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
+
+// A reminder is in `troupe status` from this failure on, which comes about a second after the
+// first.
+constexpr uint32_t kFailuresShown = 5;
+// It stays there for this long after its next attempt is due, in case that attempt is slow.
+constexpr absl::Duration kShownLonger = absl::Minutes(1);
 
 // Begins the note of a turn. The name of its reminder follows.
 struct FiringNote {
@@ -85,6 +93,7 @@ class ReminderPart final : public ActorPart {
 
   void Set(std::string_view name, const ReminderOptions& options);
   bool Cancel(std::string_view name) {
+    ForgetFailures(name);
     return Change([name](ReminderTable& table) { return table.Cancel(name); });
   }
 
@@ -92,6 +101,7 @@ class ReminderPart final : public ActorPart {
   WakeTime NextWake() const override { return row_.Get().NextWake(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
+  bool TakesFailure(const kj::Exception& failure, Next next) override;
   Names names() const override { return {"a reminder", "OnReminder"}; }
 
   // `edit` returns whether it has changed the table.
@@ -102,7 +112,13 @@ class ReminderPart final : public ActorPart {
     row_.Set(std::move(table));
     return true;
   }
+  static std::string NameOfNote(std::string_view name) { return "reminder " + std::string(name); }
+  void ForgetFailures(std::string_view name) {
+    const Reminder* const reminder = row_.Get().Find(name);
+    if (reminder != nullptr && reminder->failures > 0) actor_.NoteFailing({NameOfNote(name)});
+  }
   void Advance() {
+    ForgetFailures(served_->told.name);
     Change([this](ReminderTable& table) { return table.Advance(*served_), true; });
   }
 
@@ -123,6 +139,7 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
     if (!options.at && !options.after) return;
     if (options.at == present->due && !(is_serving_ && served_->told.name == name)) return;
   }
+  ForgetFailures(name);
   const absl::Time now = actor_.WallNow();
   const absl::Time due = options.at ? *options.at : now + options.after.value_or(options.every);
   Change([&](ReminderTable& table) {
@@ -172,6 +189,29 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
 void ReminderPart::OnTurnEnd(Next next) {
   if (next == Next::kGoOn) Advance();
   is_serving_ = false;
+}
+
+// Only the reminder backs off, so that a caller can still mend the cause, or cancel it. A type with
+// another directive has asked for something else.
+bool ReminderPart::TakesFailure(const kj::Exception& failure, Next next) {
+  const auto directive = actor_.type().options.supervision.directive;
+  if (!served_ || directive != Supervision::Directive::kRestart) return false;
+  const std::string& name = served_->told.name;
+  const Reminder* const failed = row_.Get().Find(name);
+  const uint32_t failures = failed == nullptr ? 1 : failed->failures + 1;
+  if (next == Next::kGoOn) Advance();
+  Change(
+      [&](ReminderTable& table) { return table.BackOff(name, failures, actor_.WallNow()), true; });
+  actor_.Commit();
+  if (const Reminder* const again = row_.Get().Find(name); again && failures >= kFailuresShown) {
+    // After an effect, the failure is a dead letter, and the next due time may be far away.
+    const absl::Time next_attempt = next == Next::kRetry ? again->NextAttempt() : actor_.WallNow();
+    actor_.NoteFailing({.name = NameOfNote(name),
+                        .what = absl::StrCat("a reminder of ", actor_.type().name),
+                        .error = absl::StrCat(NameOfNote(Printable(name)), ": ", Words(failure)),
+                        .until = next_attempt + kShownLonger});
+  }
+  return true;
 }
 
 }  // namespace

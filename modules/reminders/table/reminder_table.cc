@@ -8,9 +8,12 @@
 #include "troupe/reminders/calendar/time_zones.h"
 #include "troupe/reminders/reminders.capnp.h"
 #include "troupe/rpc/message_bytes.h"
+#include "troupe/runtime/backoff.h"
 
 namespace troupe {
 namespace {
+
+constexpr Backoff kReminderAgain{absl::Milliseconds(100), absl::Minutes(5)};
 
 bool Repeats(const Reminder& reminder) {
   return reminder.every != absl::ZeroDuration() || !reminder.cron.empty();
@@ -46,8 +49,8 @@ void SetDue(Reminder& reminder, const CalendarTime& due) {
   reminder.utc_offset_s = due.utc_offset_s;
 }
 
-bool WasAhead(const Reminder& reminder, absl::Time now) {
-  return WakeTime{.reckoned = reminder.reckoned}.Due(now) == now;
+bool WasAhead(absl::Time reading, absl::Time now) {
+  return WakeTime{.reckoned = reading}.Due(now) == now;
 }
 
 // Rounds a time to whole nanoseconds. Times are sent and stored with this precision, so all
@@ -84,6 +87,14 @@ auto FindIn(List& list, std::string_view name) {
 
 }  // namespace
 
+absl::Time Reminder::NextAttempt() const {
+  if (failures == 0) return due;
+  // The reminders that one outage has made fail do not all come back at the same moment.
+  constexpr uint64_t kSteps = 64;
+  const double share = 0.5 + static_cast<double>((set_by + failures) % kSteps) / (2 * kSteps);
+  return std::max(due, ToNanos(failed_at + kReminderAgain.Doubled(failures - 1) * share));
+}
+
 void ReminderTable::Take(List list) { list_ = std::make_shared<const List>(std::move(list)); }
 
 std::string ReminderTable::Encode() const {
@@ -99,6 +110,8 @@ std::string ReminderTable::Encode() const {
     list[i].setSkipped(from.skipped);
     list[i].setSetBy(from.set_by);
     list[i].setReckoned(absl::ToUnixNanos(from.reckoned));
+    list[i].setFailures(from.failures);
+    list[i].setFailedAt(absl::ToUnixNanos(from.failed_at));
     if (from.cron.empty()) continue;
     list[i].setCron(from.cron.c_str());
     list[i].setTimeZone(from.time_zone.c_str());
@@ -123,7 +136,8 @@ ReminderTable ReminderTable::Decode(const std::string& row) {
                    static_cast<CatchUp>(reminder.getCatchUp()), reminder.getSkipped(),
                    reminder.getSetBy(), absl::FromUnixNanos(reminder.getReckoned()), cron,
                    reminder.getTimeZone().cStr(), reminder.getUtcOffset(),
-                   absl::FromUnixNanos(reminder.getServed())});
+                   absl::FromUnixNanos(reminder.getServed()), reminder.getFailures(),
+                   absl::FromUnixNanos(reminder.getFailedAt())});
   }
   return ReminderTable(std::make_shared<const List>(std::move(out)));
 }
@@ -200,17 +214,21 @@ const Reminder* ReminderTable::Find(std::string_view name) const {
 WakeTime ReminderTable::NextWake() const {
   WakeTime next;
   if (list_ == nullptr) return next;
-  for (const auto& reminder : *list_) next.Add({reminder.due, reminder.reckoned});
+  for (const auto& reminder : *list_)
+    next.Add({reminder.NextAttempt(), std::max(reminder.reckoned, reminder.failed_at)});
   return next;
 }
 
 bool ReminderTable::TurnBack(absl::Time now, uint64_t set_by) {
   if (list_ == nullptr) return false;
-  auto ahead = [now](const Reminder& reminder) { return WasAhead(reminder, now); };
+  auto ahead = [now](const Reminder& reminder) {
+    return WasAhead(std::max(reminder.reckoned, reminder.failed_at), now);
+  };
   if (std::none_of(list_->begin(), list_->end(), ahead)) return false;
   List list = Copy();
   for (auto& reminder : list) {
-    if (!ahead(reminder)) continue;
+    if (WasAhead(reminder.failed_at, now)) reminder.failed_at = ToNanos(now);
+    if (!WasAhead(reminder.reckoned, now)) continue;
     ReckonAnew(reminder, ToNanos(now));
     reminder.set_by = set_by;
   }
@@ -220,9 +238,8 @@ bool ReminderTable::TurnBack(absl::Time now, uint64_t set_by) {
 
 std::optional<ReminderTable::Firing> ReminderTable::Due(absl::Time now) const {
   if (list_ == nullptr || list_->empty()) return std::nullopt;
-  const Reminder& first = *std::min_element(list_->begin(), list_->end(),
-                                            [](auto& a, auto& b) { return a.due < b.due; });
-  if (first.due > now) return std::nullopt;
+  const Reminder& first = *std::ranges::min_element(*list_, {}, &Reminder::NextAttempt);
+  if (first.NextAttempt() > now) return std::nullopt;
   Calendar::Stepped told{DueOf(first)};
   if (first.catch_up == CatchUp::kOnce) told = StepFrom(first, told.due, now);
   if (first.catch_up == CatchUp::kAll) {
@@ -265,7 +282,18 @@ void ReminderTable::Advance(const Firing& served) {
     if (!at->cron.empty()) at->served = served.told.due;
     at->reckoned = served.told.due;
     at->skipped = 0;
+    at->failures = 0;
+    at->failed_at = absl::UnixEpoch();
   }
+  Take(std::move(list));
+}
+
+void ReminderTable::BackOff(std::string_view name, uint32_t failures, absl::Time now) {
+  List list = Copy();
+  auto at = FindIn(list, name);
+  if (at == list.end()) return;
+  at->failures = failures;
+  at->failed_at = ToNanos(now);
   Take(std::move(list));
 }
 

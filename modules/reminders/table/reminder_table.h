@@ -45,6 +45,11 @@ struct Reminder {
   int32_t utc_offset_s = 0;               // Of the zone at `due`. See CalendarTime.
   absl::Time served = absl::UnixEpoch();  // The last due time that has run.
 
+  // A reminder that has failed backs off, while the actor goes on with its other work.
+  uint32_t failures = 0;  // Since it has last succeeded.
+  absl::Time failed_at = absl::UnixEpoch();
+  absl::Time NextAttempt() const;  // `due`, or later after a failure.
+
   friend bool operator==(const Reminder&, const Reminder&) = default;
 };
 
@@ -94,6 +99,8 @@ class ReminderTable {
   // Called when OnReminder() has run. Moves the reminder to its next due time, or removes it if it
   // does not repeat. Does nothing if the reminder was set again or cancelled meanwhile.
   void Advance(const Firing& served);
+  // Puts off the next attempt of a reminder that has failed for the `failures`th time in a row.
+  void BackOff(std::string_view name, uint32_t failures, absl::Time now);
 
   // Returns the present list. This list never changes, because the table makes a copy for each
   // change.
