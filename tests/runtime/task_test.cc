@@ -325,9 +325,18 @@ TEST_F(TaskTest, StartTaskKeepsTheLambda) {
 }
 
 #if !defined(__clang__) && !defined(__SANITIZE_ADDRESS__)  // These two find it by themselves.
-TEST_F(TaskTest, AForgottenCoReturnIsAnError) {
-  const auto forgets = []() -> Task<int> { co_await Nothing(); };
-  const auto error = kj::runCatchingExceptions([&] { forgets().Wait(scope_); });
+// The build rejects a missing co_return, but cannot know that an enum will have none of its values.
+TEST_F(TaskTest, AnEndWithoutCoReturnIsAnError) {
+  enum class Side { kLeft, kRight };
+  const auto choose = [](Side side) -> Task<int> {
+    switch (side) {
+      case Side::kLeft:
+        co_return 1;
+      case Side::kRight:
+        co_return 2;
+    }
+  };
+  const auto error = kj::runCatchingExceptions([&] { choose(Side{2}).Wait(scope_); });
   EXPECT_TRUE(KJ_ASSERT_NONNULL(error).getDescription().endsWith("has ended without co_return"));
 }
 #endif

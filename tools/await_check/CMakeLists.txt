@@ -5,7 +5,7 @@ configure_file(cc1plus ${folder}/cc1plus COPYONLY)
 
 # All other targets wait for this program. So it is one unit, without precompiled headers, and it is
 # really built also in the preset `check`.
-add_executable(check-awaits dump.cc main.cc statements.cc syntax.cc)
+add_executable(check-awaits dump.cc flow.cc main.cc statements.cc syntax.cc)
 target_compile_options(check-awaits PRIVATE -Wall -Wextra -Wpedantic -O1)
 set_target_properties(check-awaits PROPERTIES UNITY_BUILD ON RUNTIME_OUTPUT_DIRECTORY $<1:${folder}>
   CXX_COMPILER_LAUNCHER "${TROUPE_REAL_LAUNCHER}" CXX_LINKER_LAUNCHER "")
@@ -20,6 +20,9 @@ if(CMAKE_CROSSCOMPILING)
   set(option $<INSTALL_INTERFACE:$<$<COMPILE_LANGUAGE:CXX>:-B$<INSTALL_PREFIX>/${installed}>>)
 endif()
 target_compile_options(troupe_runtime PUBLIC ${option})
+# With this option, clang rejects a missing co_return. Both compilers then also reject a function
+# that returns a Task, but has neither co_await nor any return, and would crash.
+target_compile_options(troupe_runtime PUBLIC $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
 add_dependencies(troupe_runtime check-awaits)
 if(TROUPE_INSTALL)
   install(PROGRAMS cc1plus DESTINATION ${installed} COMPONENT troupe)

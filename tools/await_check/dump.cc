@@ -9,18 +9,6 @@
 namespace troupe::await_check {
 namespace {
 
-struct Location {
-  std::string file;
-  int line = 0;
-  int column = 0;
-};
-
-// A line of the dump.
-struct Instruction {
-  std::string text;  // Without locations.
-  std::vector<Location> locations;
-};
-
 // A location is "[file:line:column] ". Newer compilers may add " discrim 2" to the column.
 Instruction ParseInstruction(std::string_view line) {
   Instruction out;
@@ -115,7 +103,8 @@ void AddCoroutine(const std::vector<Instruction>& code, std::vector<Coroutine>& 
   const int first_line = name == nullptr ? 0 : name->line;
   if (name == nullptr) name = brace;
 
-  Coroutine& coroutine = out.emplace_back(Coroutine{name->file, {name->line}, {}});
+  Coroutine& coroutine =
+      out.emplace_back(Coroutine{name->file, {name->line}, brace->line, {}, code});
   for (const Instruction& instruction : code) {
     for (const Location& at : instruction.locations) {
       if (at.file == name->file && at.line > first_line) coroutine.lines.insert(at.line);
@@ -145,7 +134,8 @@ std::vector<Coroutine> ReadCoroutines(std::istream& dump) {
       resumes = line.find(".actor, funcdef_no") != line.npos;
     } else if (resumes && line == "}") {
       AddCoroutine(code, out);
-      code.clear();
+    } else if (line == "{") {
+      code.clear();  // The pass has printed the blocks that it has removed.
     } else if (resumes && !line.empty()) {
       code.push_back(ParseInstruction(line));
     }

@@ -17,14 +17,28 @@
 
 namespace troupe::await_check {
 
+struct Location {
+  std::string file;
+  int line = 0;
+  int column = 0;
+};
+
+// A line of the dump.
+struct Instruction {
+  std::string text;  // Without locations.
+  std::vector<Location> locations;
+};
+
 struct Coroutine {
   std::string file;
   std::set<int> lines;  // Those of `file` that its code comes from. Never empty.
+  int last_line = 0;
   std::vector<Finding> findings;
+  std::vector<Instruction> code;  // The function that resumes it.
 };
 
-// `dump` is the output of -fdump-tree-coro-early-expand-ifns-lineno. Returns the coroutines that
-// return a troupe::Task.
+// `dump` is the output of -fdump-tree-coro-early-expand-ifns-lineno-blocks-details. Returns the
+// coroutines that return a troupe::Task.
 std::vector<Coroutine> ReadCoroutines(std::istream& dump);
 
 }  // namespace troupe::await_check

@@ -4,7 +4,7 @@
 file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /${CMAKE_INSTALL_INCLUDEDIR})
 function(troupe_pkg_config name description requires libraries)
   if(name STREQUAL actors)  # The others require this one.
-    set(options " -B\${libdir}/troupe/await_check")
+    set(options " -B\${libdir}/troupe/await_check -Werror=return-type")
   else()
     set(options "")
   endif()

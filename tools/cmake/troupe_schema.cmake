@@ -53,8 +53,6 @@ function(troupe_schema target)
     target_sources(${target} PRIVATE ${generated})
     list(APPEND includes ${folder})
   endforeach()
-  # A method with neither co_await nor co_return is no coroutine. Without a return, it would crash.
-  target_compile_options(${target} PUBLIC $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
   list(REMOVE_DUPLICATES includes)
   target_include_directories(${target} PUBLIC "$<BUILD_INTERFACE:${includes}>")
 endfunction()

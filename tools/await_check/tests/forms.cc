@@ -4,6 +4,7 @@
 //
 // WORKS marks a form that no compiler may reject, and MAY_FAIL one that g++ may reject. The text is
 // the result, and then the trace: the numbers of the helpers below, in the order of their calls.
+// FORGETS marks a form that lacks a co_return, which every compiler must reject.
 #include <cstdio>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "kj/async.h"
 #include "troupe/actors/call_options.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/task.h"
 
 namespace {
@@ -62,6 +64,19 @@ Task<int> Move(Point to) { return Later(to.x + to.y); }
 [[maybe_unused]] Task<int> Count(std::vector<int> list) { return Later<int>(list.size()); }
 [[maybe_unused]] Task<int> CountTexts(std::vector<Text> list) { return Later<int>(list.size()); }
 
+enum class Colour { kRed, kGreen, kBlue };
+enum Side { kLeft, kRight };
+Colour ColourOf(bool red) { return red ? Colour::kRed : Colour::kBlue; }
+[[noreturn]] void Stop() { throw 1; }
+#define BY_COLOUR(colour) \
+  switch (colour) {       \
+    case Colour::kRed:    \
+      co_return 1;        \
+    case Colour::kGreen:  \
+    case Colour::kBlue:   \
+      co_return 2;        \
+  }
+
 const volatile bool kYes = true, kNo = false;
 int failures = 0;
 
@@ -91,6 +106,7 @@ bool Check(int line, const std::string& expected, Task<T> (*form)(bool yes, bool
 #define WORKS(expected) FORM(int, __LINE__, expected)
 #define WORKS_WITH(T, expected) FORM(T, __LINE__, expected)
 #define MAY_FAIL(expected) FORM(int, __LINE__, expected)
+#define FORGETS FORM(int, __LINE__, "rejected")
 
 // clang-format off
 // Plain forms.
@@ -186,6 +202,39 @@ WORKS("2:10") { int i = 0; do { ++i; } while (co_await Bool(i < 2)); co_return i
 WORKS("3:12") { int n = 0; for (auto&& text : co_await GetTexts()) n += co_await Int(text.get()); co_return n; }
 WORKS("3:12") { int n = 0; for (const int i : {1, 2}) n += co_await Int(i); co_return n; }
 MAY_FAIL("2:120") { int i = 0; do { if (++i == 1) continue; Plain(i); } while (co_await Bool(i < 2)); co_return i; }
+
+// Ends that need no co_return.
+WORKS("1:1") { Text a; if (yes) co_return co_await Int(1); throw 1; }
+WORKS("1:1") { Text a; if (yes) co_return co_await Int(1); Stop(); }
+WORKS("1:1") { Text a; if (yes) co_return co_await Int(1); KJ_FAIL_REQUIRE("no", no); }
+WORKS("1:1") { Text a; if (yes) co_return co_await Int(1); co_await troupe::Fail(KJ_EXCEPTION(FAILED, "no")); }
+WORKS("1:1") { Text a; if (yes) { Text b; co_return co_await Int(1); } else { co_return 2; } }
+WORKS("1:1") { Text a; try { Text b; co_return co_await Int(1); } catch (int) { co_return 2; } catch (...) { throw; } }
+WORKS("2:12") { for (int i = 1;; ++i) { Text a; if (co_await Int(i) == 1) continue; Text b; if (yes) co_return i; } }
+WORKS("1:1") { Text a; while (true) { Text b; for (Text c; c.get() < 1;) { if (co_await Bool(yes)) break; } if (yes) co_return 1; } }
+WORKS("1:1") { do { Text a; if (co_await Bool(yes)) co_return 1; } while (true); }
+WORKS("1:") { Text a; switch (ColourOf(yes)) { case Colour::kRed: co_return 1; break; case Colour::kGreen: Stop(); case Colour::kBlue: co_return 2; } }
+WORKS("1:") { switch (ColourOf(yes)) { case Colour::kRed: case Colour::kGreen: case Colour::kBlue: co_return 1; } }
+WORKS("2:") { switch (co_await Later(kRight)) { case kLeft: co_return 1; case kRight: { Text a; co_return 2; } } }
+WORKS("2:3") { switch (Plain(3)) { case 1: co_return 1; default: co_return 2; } }
+WORKS("1:") { BY_COLOUR(ColourOf(yes)) }
+WORKS("1:1") { auto f = [](auto n) -> Task<int> { if constexpr (sizeof(n) > 1) co_return co_await Int(n); else Stop(); }; co_return co_await f(1); }
+WORKS("1:1") { auto f = []() -> Task<void> { co_await Int(1); }; co_await f(); co_return 1; }
+
+// Ends that lack one.
+FORGETS { co_await Int(1); }
+FORGETS { Text a; if (no) co_return 1; co_await Int(1); }
+FORGETS { Text a; if (no) { Text b; co_return co_await Int(1); } else if (yes) { throw 1; } }
+FORGETS { try { co_return co_await Int(1); } catch (...) { Plain(2); } }
+FORGETS { try { co_await Int(1); } catch (...) { co_return 2; } }
+FORGETS { while (true) { Text a; if (co_await Bool(yes)) break; if (no) co_return 1; } }
+FORGETS { for (auto&& text : co_await GetTexts()) co_return text.get(); }
+FORGETS { if (no) co_await troupe::Fail(KJ_EXCEPTION(FAILED, "no")); }
+FORGETS { switch (ColourOf(yes)) { case Colour::kRed: co_return 1; case Colour::kBlue: co_return 2; } }
+FORGETS { switch (ColourOf(yes)) { case Colour::kRed: co_return 1; case Colour::kGreen: break; case Colour::kBlue: co_return 2; } }
+FORGETS { switch (ColourOf(yes)) { case Colour::kRed: co_return 1; default: Plain(1); } }
+FORGETS { switch (Plain(1)) { case 1: co_return 1; case 2: co_return 2; } }
+FORGETS { auto f = [](auto n) -> Task<int> { co_await Int(n); }; co_return co_await f(1); }
 // clang-format on
 
 // What g++ does not compile cannot be rejected.

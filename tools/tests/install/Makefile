@@ -1,6 +1,6 @@
 # Builds the node of the same project with make and pkg-config, without CMake.
 MAKEFLAGS += --no-builtin-rules
-CXXFLAGS = -std=c++20 -O2 -Werror=return-type $(shell pkg-config --cflags troupe-actors)
+CXXFLAGS = -std=c++20 -O2 $(shell pkg-config --cflags troupe-actors)
 INCLUDES = $(shell pkg-config --variable=includedir troupe-actors)
 
 shop: main.o ticket.capnp.o
