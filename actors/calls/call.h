@@ -68,6 +68,8 @@ struct CallHeader {
   bool by_actor = false;
   // True if the calling code is not replayed after a failover, and so must not await a change.
   bool only_reads = false;
+  // True if the sender knows that the method is `$readOnly`. Never sent.
+  bool is_read = false;
   wire::Patience patience = wire::Patience::WILL_WAIT;
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only

@@ -38,6 +38,8 @@ class RouterSurroundings {
   virtual void DispatchHere(kj::Own<InboundCall> call) = 0;
   // Returns true if this process is a client and has this observer.
   virtual bool HasObserver(const ActorId&) const { return false; }
+  // Returns true if this process knows from a schema that the called method is `$readOnly`.
+  virtual bool IsReadOnlyMethod(const CallHeader&) const { return false; }
   // Counts a call to `shard` at the process `primary`. Returns a link to the shard's own worker, or
   // null if the call is to go by the LinkPool's link. Before such a link is destroyed,
   // Router::OnWorkerLinkDown() must be called.

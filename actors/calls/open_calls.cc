@@ -8,7 +8,9 @@ namespace troupe {
 OpenCalls::~OpenCalls() {
   for (Call* next = oldest(); next != nullptr;) {
     const std::unique_ptr<Call> call(std::exchange(next, next->later()));
-    if (call->later_in_lane() == nullptr) delete call->lane_;
+    if (call->later_in_lane() != nullptr) continue;
+    call->lane_->owner_->list_.Remove(*call->lane_);
+    delete call->lane_;
   }
 }
 

@@ -80,6 +80,7 @@ class OpenCalls {
     // These return null if there is no such call.
     Call* first() const { return calls_.first(); }
     Call* first_waiting() const { return first_waiting_; }
+    const Owner& owner() const { return *owner_; }
 
     // The table does not use the following members, which are for the Router.
     Boot boot = 0;  // The process to which a call was last sent, or 0 for this process.
@@ -102,12 +103,16 @@ class OpenCalls {
     IndexEntry<Lane> by_hash_;
   };
 
-  // Stands for one caller. It must outlive its lanes, unless the table is destroyed first.
+  // Stands for one caller. It must outlive its lanes, unless the table is destroyed first, which
+  // leaves it without lanes.
   class Owner {
    public:
     Owner() = default;
     KJ_DISALLOW_COPY(Owner);
     Lane* first_lane() const { return list_.first(); }  // The oldest one, or null.
+
+    // For the Router: true if the owner passes on the calls of unrelated callers.
+    bool is_shared = false;
 
    private:
     friend class OpenCalls;

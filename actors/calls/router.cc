@@ -76,6 +76,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
                                           const SendOptions& options, const CallMetadata& metadata,
                                           bool fail_fast) {
   header.metadata = metadata.And(options.metadata);
+  header.is_read = options.is_read;
   if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
   if (options.id) header.id = ClientCall{*options.id, kChosenId};
   const absl::Time now = router_.host_.clock().Now();
@@ -156,11 +157,29 @@ void Router::Pump(Lane& lane) {
   if (const Stall* stall = StallOf(lane); stall && !stall->rests_until && lane.in_flight() == 0)
     stalled_.erase(lane.id());
   while (lane.first_waiting() != nullptr && lane.in_flight() < kLaneWindow && !StallOf(lane)) {
+    if (WaitsForRead(*lane.first_waiting())) break;  // The end of that read pumps again.
     lane.pumping = true;
     KJ_DEFER(lane.pumping = false);
     if (!SendNext(lane)) MarkStalled(lane);
   }
   DropIfEmpty(lane);
+}
+
+// Returns true if `call` may change its actor, and an earlier read of its lane is open (C8). All
+// earlier calls are in flight. No change has passed a read among them, so only the last one
+// matters.
+bool Router::WaitsForRead(const Call& call) const {
+  const Call* earlier = call.earlier_in_lane();
+  if (earlier == nullptr || call.lane().owner().is_shared || !IsOrdered(call.header)) return false;
+  while (earlier != nullptr && !IsOrdered(earlier->header)) earlier = earlier->earlier_in_lane();
+  if (earlier == nullptr || !earlier->shard) return false;  // An observer's read is not sent again.
+  const CallHeader &first = earlier->header, &second = call.header;
+  if (first.method_id == second.method_id && first.interface_id == second.interface_id)
+    return false;
+  const auto reads = [this](const CallHeader& header) {
+    return header.is_read || header.only_reads || surroundings_.IsReadOnlyMethod(header);
+  };
+  return reads(first) && !reads(second);
 }
 
 // Sends the first waiting call of the lane, or ends it if it can never be sent. Returns false if

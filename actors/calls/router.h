@@ -10,6 +10,9 @@
 // it sends its unanswered calls again, in order. A stalled lane *rests* if it also has to wait for
 // a certain time, for example because the node is overloaded.
 //
+// A read that is sent again runs again. So a call that may change the actor waits in its lane until
+// the earlier reads are answered (C8).
+//
 // A call to an observer is not sent again if it may have run (P6.14). Calls to a pool have no
 // order, and are sent again to another node (P6.18).
 #pragma once
@@ -42,10 +45,17 @@ class Router {
   KJ_DISALLOW_COPY(Router);
 
   // One caller, such as an actor object or a client. The calls of a Caller to one actor stay in
-  // order. When the Caller is destroyed, its unanswered calls fail.
+  // order. When the Caller is destroyed, its unanswered calls fail. It may outlive the Router, but
+  // must not be used then.
   class Caller {
    public:
-    explicit Caller(Router& router) : router_(router) {}
+    enum class Of : uint8_t {
+      kOne,
+      kMany,  // Unrelated callers, such as HTTP requests. Changes do not wait for reads.
+    };
+    explicit Caller(Router& router, Of of = Of::kOne) : router_(router) {
+      owner_.is_shared = of == Of::kMany;
+    }
     ~Caller() noexcept(false);
     KJ_DISALLOW_COPY(Caller);
 
@@ -107,6 +117,7 @@ class Router {
   std::optional<kj::Exception> WhyNoRoomFor(const OpenCalls::Owner& owner, const CallHeader& header,
                                             const Payload& params) const;
   void Pump(Lane& lane);
+  bool WaitsForRead(const Call& call) const;
   bool SendNext(Lane& lane);
   Link* ChooseLink(Call& call, const CallRoutes::Destination& to);
   void Transmit(Call& call, Link* link);

@@ -234,6 +234,12 @@ void Client::Impl::Know(capnp::InterfaceSchema schema) {
   worker_links_.ForEach([&fresh](Link& link) { SendSchemas(link, fresh); });
 }
 
+bool Client::Impl::IsReadOnlyMethod(const CallHeader& call) const {
+  const auto known = schemas_.find(call.actor.type);
+  return known != schemas_.end() &&
+         std::ranges::count(known->second.reads, std::pair(call.interface_id, call.method_id)) > 0;
+}
+
 // An extra link carries only calls. But a node compares the schemas for each link.
 void Client::Impl::OnWorkerLinkUp(Link& link) { SendSchemas(link, schemas_); }
 

@@ -72,6 +72,7 @@ class Client::Impl final : private LinkPool::Watcher,
   // A client hosts no actors. The only calls that it can run itself are those to its own observers.
   void DispatchHere(kj::Own<InboundCall> call) override { observers_.Deliver(kj::mv(call)); }
   bool HasObserver(const ActorId& name) const override { return observers_.Owns(name); }
+  bool IsReadOnlyMethod(const CallHeader& call) const override;
   void NeedNewerMap(uint64_t than) override;
   std::string Troubles() const override;
   std::string TroubleWith(const std::string& node) const override;

@@ -147,6 +147,17 @@ SchemaOutline Hashed(std::string text) {
   return {std::move(text), hash};
 }
 
+void AddReads(capnp::InterfaceSchema schema, SchemaOutline& outline) {
+  constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596;  // As in troupe.capnp.
+  for (const auto method : schema.getMethods()) {
+    for (const auto annotation : method.getProto().getAnnotations()) {
+      if (annotation.getId() == kReadOnly)
+        outline.reads.emplace_back(schema.getProto().getId(), method.getOrdinal());
+    }
+  }
+  for (const auto parent : schema.getSuperclasses()) AddReads(parent, outline);
+}
+
 }  // namespace
 
 SchemaOutline OutlineOf(capnp::InterfaceSchema schema) {
@@ -163,6 +174,7 @@ Outlines OutlinesFrom(capnp::InterfaceSchema schema) {
     Writer writer;
     writer.AddInterface(found[i]);
     out[id] = Hashed(writer.Finish());
+    AddReads(found[i], out[id]);
     found.insert(found.end(), writer.refs().begin(), writer.refs().end());
   }
   return out;

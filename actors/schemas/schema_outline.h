@@ -8,6 +8,8 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "capnp/schema.h"
 
@@ -17,6 +19,8 @@ namespace troupe {
 struct SchemaOutline {
   std::string text;
   uint64_t hash = 0;  // The hash of `text`.
+  // The interface id and the number of each `$readOnly` method. Set by OutlinesFrom(), never sent.
+  std::vector<std::pair<uint64_t, uint16_t>> reads = {};
 };
 using Outlines = std::map<uint64_t, SchemaOutline>;  // The key is the interface's id.
 

@@ -55,7 +55,9 @@ InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
     : self_(self),
       owner_(owner),
       newcomers_(self.options.limits.hellos),
-      others_(self, newcomers_, [&owner] { return owner.origin(); }),
+      others_(
+          self, newcomers_, [&owner] { return owner.origin(); },
+          [&owner] { return owner.NewOriginOfOneCaller(); }),
       observers_(self.host, self.introduction.node, self.options.limits.observers),
       schemas_(OutlinesOf(self.registry), self.introduction.node) {}
 

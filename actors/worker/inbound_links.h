@@ -42,6 +42,8 @@ class InboundLinks final : private Link::Receiver {
     virtual void OnOtherFrame(Link& link, Frame& frame) = 0;  // From a node.
     // Returns an object that sends calls from this node for its clients.
     virtual kj::Own<CallOrigin> origin() = 0;
+    // Returns such an object for one client, whose calls have an order of their own.
+    virtual kj::Own<CallOrigin> NewOriginOfOneCaller() = 0;
 
    protected:
     ~Owner() = default;

@@ -69,10 +69,11 @@ void OtherClients::Serve(Encrypted connection, uint64_t file, char first,
     return Refuse(kj::mv(connection), BeginsHttp(first), why);
   }
   const ClientIdentity identity(connection.peer, self_.registry);
-  auto served = BeginsHttp(first)
-                    ? Server().Serve(kj::mv(connection.stream), identity, address)
-                    : ServeGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers,
-                                   origin_(), identity.Complete({}), [this] { return self_.map; });
+  auto served =
+      BeginsHttp(first)
+          ? Server().Serve(kj::mv(connection.stream), identity, address)
+          : ServeGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers,
+                         origin_of_one_(), identity.Complete({}), [this] { return self_.map; });
   served = served.catch_([this](kj::Exception&& e) {
     StrangerLog(self_.host).Info("connection closed", {{"reason", Words(e)}});
   });

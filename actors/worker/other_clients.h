@@ -23,10 +23,15 @@ namespace troupe {
 class OtherClients {
  public:
   using NewOrigin = std::function<kj::Own<CallOrigin>()>;
-  // `origin` returns the object that sends the clients' calls to their actors. The references
+  // `origin` returns the object that sends the calls of all clients of the text protocol to their
+  // actors, and `origin_of_one` makes one for a connection of Cap'n Proto RPC. The references
   // outlive this object.
-  OtherClients(WorkerSelf& self, NewConnections& newcomers, NewOrigin origin)
-      : self_(self), newcomers_(newcomers), origin_(std::move(origin)) {}
+  OtherClients(WorkerSelf& self, NewConnections& newcomers, NewOrigin origin,
+               NewOrigin origin_of_one)
+      : self_(self),
+        newcomers_(newcomers),
+        origin_(std::move(origin)),
+        origin_of_one_(std::move(origin_of_one)) {}
   KJ_DISALLOW_COPY(OtherClients);
 
   // Takes a new connection, from which `first_bytes` have been read.
@@ -44,7 +49,7 @@ class OtherClients {
 
   WorkerSelf& self_;
   NewConnections& newcomers_;
-  const NewOrigin origin_;
+  const NewOrigin origin_, origin_of_one_;
   const TextProtocol& text_ = TextProtocolOf(self_.registry);
   size_t refusing_ = 0;  // Connections that are being told why they are refused.
   AddressCounts open_;

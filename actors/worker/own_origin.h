@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "troupe/actors/call_origin.h"
@@ -21,8 +22,17 @@ namespace troupe {
 
 class OwnOrigin final : public CallOrigin {
  public:
-  OwnOrigin(WorkerSelf& self, const Router& router, Router::Caller& caller)
+  OwnOrigin(WorkerSelf& self, Router& router, Router::Caller& caller)
       : self_(self), router_(router), caller_(caller) {}
+
+  // Returns an origin that shares the room of this one, but is a caller of its own.
+  kj::Own<CallOrigin> ForOneCaller() {
+    auto caller = kj::heap<Router::Caller>(router_);
+    auto origin = kj::refcounted<OwnOrigin>(self_, router_, *caller);
+    origin->own_caller_ = kj::mv(caller);
+    origin->bytes_of_ = bytes_of_;
+    return origin;
+  }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
@@ -42,9 +52,9 @@ class OwnOrigin final : public CallOrigin {
     const size_t bytes = std::max(params.size_bytes(), kCountedBytesMin);
     auto answer = caller_.Call(std::move(header), std::move(params), options);
     if (principal == 0) return answer;
-    bytes_of_[principal] += bytes;
-    return answer.attach(kj::defer([origin = kj::addRef(*this), principal, bytes]() mutable {
-      if ((origin->bytes_of_[principal] -= bytes) == 0) origin->bytes_of_.erase(principal);
+    (*bytes_of_)[principal] += bytes;
+    return answer.attach(kj::defer([bytes_of = bytes_of_, principal, bytes] {
+      if (((*bytes_of)[principal] -= bytes) == 0) bytes_of->erase(principal);
     }));
   }
 
@@ -55,15 +65,18 @@ class OwnOrigin final : public CallOrigin {
   // A principal's own calls count three times, so that it leaves room for other principals and for
   // the public port.
   size_t BytesHeldAgainst(uint64_t principal) const {
-    const auto own = bytes_of_.find(principal);
+    const auto own = bytes_of_->find(principal);
     return router_.outstanding_bytes() + router_.outstanding() * kWaitingCallBytes +
-           (own == bytes_of_.end() ? 0 : 2 * own->second);
+           (own == bytes_of_->end() ? 0 : 2 * own->second);
   }
 
   WorkerSelf& self_;
-  const Router& router_;
+  Router& router_;
   Router::Caller& caller_;
-  std::map<uint64_t, size_t> bytes_of_;  // The size of each principal's unanswered calls.
+  kj::Own<Router::Caller> own_caller_;  // Set by ForOneCaller().
+  // The size of each principal's unanswered calls, through all origins of the worker.
+  using BytesOf = std::map<uint64_t, size_t>;
+  std::shared_ptr<BytesOf> bytes_of_ = std::make_shared<BytesOf>();
 };
 
 }  // namespace troupe

@@ -42,7 +42,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           host, LinkKind::kData, static_cast<uint16_t>(options.index),
           [this] { return self_.introduction; }, *this, options.replica.times.connect),
       router_(host, links_, *this, self_.introduction.boot),
-      own_caller_(router_),
+      own_caller_(router_, Router::Caller::Of::kMany),
       own_origin_(kj::refcounted<OwnOrigin>(self_, router_, own_caller_)),
       local_shards_(self_, *this, [this](uint64_t entry) { traffic_.OnFlushed(entry); }),
       traffic_(self_, links_, local_shards_),
@@ -183,6 +183,17 @@ size_t Worker::OwnerOf(const ActorId& actor) const {
   if (auto observer = ObserverKey::Decode(actor.key)) return observer->worker % count;
   if (auto pooled = NumberOfPoolKey(actor.key)) return *pooled % count;
   return self_.options.index;  // The key is malformed, and Deliver() says so.
+}
+
+kj::Own<CallOrigin> Worker::NewOriginOfOneCaller() {
+  return kj::downcast<OwnOrigin>(*own_origin_).ForOneCaller();
+}
+
+bool Worker::IsReadOnlyMethod(const CallHeader& call) const {
+  const ActorType* type = self_.registry.Find(call.actor.type);
+  if (type == nullptr) return false;
+  const MethodInfo* method = type->FindMethod(call.interface_id, call.method_id);
+  return method != nullptr && method->read_only;
 }
 
 void Worker::DispatchHere(kj::Own<InboundCall> call) {

@@ -94,6 +94,7 @@ class Worker final : public WorkerBody,
   void OnLinkFrame(const std::string& node, Link& link, Frame& frame) override;
   void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
   // Implements InboundLinks::Owner.
+  kj::Own<CallOrigin> NewOriginOfOneCaller() override;
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
   void SendBack(InboundCall& call, std::string why) override;
   void OnReplicaFrame(Link& link, Frame& frame) override;
@@ -137,6 +138,7 @@ class Worker final : public WorkerBody,
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
   void DispatchHere(kj::Own<InboundCall> call) override;
+  bool IsReadOnlyMethod(const CallHeader& call) const override;
   void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;

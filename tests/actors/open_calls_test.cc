@@ -49,6 +49,16 @@ class CollidingLanesTest : public OpenCallsTest {
       : OpenCallsTest([](const OpenCalls::Owner&, const ActorId&) { return uint64_t{0}; }) {}
 };
 
+TEST(OpenCalls, LeaveTheirOwnersWithoutLanes) {
+  OpenCalls::Owner owner;
+  {
+    OpenCalls calls;
+    for (const char* key : {"a", "b", "a"})
+      calls.Add(owner, {{1, key}}, {}, OpenCalls::Order::kInLane);
+  }
+  EXPECT_EQ(owner.first_lane(), nullptr);
+}
+
 TEST_F(OpenCallsTest, ALaneHasTheCallsOfOneOwnerToOneActor) {
   Call &first = Add(1), &to_other = Add(2), &of_other = Add(1, 1), &second = Add(1);
   Call& alone = Add(1, 0, Order::kAlone);

@@ -149,6 +149,43 @@ TEST_F(RouterTest, SendsCallsThatCameBackInOrderOnceNoneIsInFlight) {
   }
 }
 
+// Makes a call for each letter: r and s are reads, w and x are writes, and t asks for the state.
+std::vector<kj::Promise<Payload>> CallMethods(Router::Caller& caller, std::string_view methods) {
+  std::vector<kj::Promise<Payload>> calls;
+  for (const char method : methods) {
+    CallHeader header{{kType, "k"}, 1, static_cast<uint16_t>(method)};
+    if (method == 't') header = {{kType, "k"}, kActivationInterface, kStateMethod};
+    calls.push_back(caller.Call(std::move(header), EmptyResults(),
+                                SendOptions{.is_read = method == 'r' || method == 's'}));
+  }
+  return calls;
+}
+
+TEST_F(RouterTest, HoldsAWriteBackUntilAllEarlierReadsAreAnswered) {
+  const auto calls = CallMethods(caller_, "wxrstwxr");
+  ASSERT_EQ(arrived_.size(), 5u);
+  arrived_[3]->Finish(EmptyResults());
+  ASSERT_EQ(arrived_.size(), 5u);
+  arrived_[2]->Finish(EmptyResults());
+  EXPECT_EQ(arrived_.size(), 8u);
+}
+
+TEST_F(RouterTest, SendsAHeldWriteWhenTheReadHasExpired) {
+  const auto read = caller_.Call({{kType, "k"}, 1}, EmptyResults(),
+                                 SendOptions{.deadline = absl::Seconds(1), .is_read = true});
+  const auto write = CallMethods(caller_, "w");
+  ASSERT_EQ(arrived_.size(), 1u);
+  world_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(arrived_.size(), 2u);
+}
+
+TEST_F(RouterTest, HoldsNoWriteBackForTheReadOfAnotherCaller) {
+  Router::Caller many(router_, Router::Caller::Of::kMany);
+  const auto read = CallMethods(caller_, "r");
+  const auto calls = CallMethods(many, "wrwrw");
+  EXPECT_EQ(arrived_.size(), 6u);
+}
+
 TEST_F(RouterTest, EndsOnlyTheCallsOfACallerThatEnds) {
   Call(absl::Seconds(30));
   std::vector<kj::Promise<Payload>> calls;

@@ -132,6 +132,8 @@ inline constexpr Mutation kConfirmedEarly{"confirmed_early", "C4"};
 inline constexpr Mutation kRetryOvertaken{"retry_overtaken", "C5"};
 // A call goes by an extra link although earlier calls of its lane are in flight on another link.
 inline constexpr Mutation kLaneChangesLink{"lane_changes_link", "C8"};
+// A change is sent while an earlier read of its caller is open, so the read's retry can see it.
+inline constexpr Mutation kChangePassesRead{"change_passes_read", "C8"};
 // A floor covers letters that their sender still holds.
 inline constexpr Mutation kFloorTooHigh{"floor_too_high", "C6"};
 // The followers do not get the answers for clients, nor their idempotency keys.

@@ -3,9 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "capnp/rpc-twoparty.h"
 #include "cluster_fixture.h"
 #include "door.capnp.h"
 #include "mutating.h"
+#include "troupe/actors/gateway.capnp.h"
 
 namespace troupe {
 namespace {
@@ -130,6 +132,29 @@ class OrderTest : public ClusterFixture {
     for (auto& answer : late) ExpectAnswered(answer);
     return static_cast<size_t>(std::ranges::count(early, "110"));
   }
+  // Starts a cluster with the counter "x" at 1, and returns a node that is not its primary.
+  std::string StartCounter() {
+    Start({"a", "b", "c"});
+    ClusterFixture::Add("x");
+    primary_ = cluster_->PrimaryOf({capnp::typeId<Counter>(), "x"});
+    return primary_ == "a" ? "b" : "a";
+  }
+  // Sends a read and then a write to `counter`. The primary's answers to `sender` are lost, so the
+  // sender retries all that it has sent.
+  void ReadAndWriteWithRetries(Counter::Client counter, const std::string& sender) {
+    const auto value = [](auto&& reply) { return reply.getValue(); };
+    cluster_->Await(counter.getRequest().send().then(value));  // The shard gets its leases.
+    cluster_->world().PartitionOneWay(primary_, sender);
+    Note(counter.getRequest().send().then(value), early_);
+    auto write = counter.addRequest();
+    write.setBy(1);
+    Note(write.send().then(value), late_);
+    cluster_->Run(absl::Milliseconds(20));
+    cluster_->world().ResetConnections(sender, primary_);
+    cluster_->Heal();
+    ExpectAnswered(early_);
+    ExpectAnswered(late_);
+  }
   // Runs the cluster until `left` remains before the deadline of the second call.
   void RunUntilLeft(absl::Duration left) {
     cluster_->Run(begun_ + kShort - left - cluster_->world().Now());
@@ -225,6 +250,34 @@ TEST_P(OrderTest, ALaneThatChangesItsLinkWithCallsInFlightIsFoundOut) {
   REQUIRE_MUTATIONS();
   const Mutating mutating(kLaneChangesLink);
   EXPECT_GT(RefuseFirstAndOpenExtraLinks(), 0u);
+}
+
+TEST_P(OrderTest, ARetriedReadDoesNotSeeItsClientsLaterWrite) {
+  StartCounter();
+  ReadAndWriteWithRetries(client_->Get<Counter>("x"), "client");
+  EXPECT_EQ(early_, "1");
+  EXPECT_EQ(late_, "2");
+}
+
+TEST_P(OrderTest, AWriteThatPassesAnOpenReadIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  const Mutating mutating(kChangePassesRead);
+  StartCounter();
+  ReadAndWriteWithRetries(client_->Get<Counter>("x"), "client");
+  EXPECT_EQ(early_, "2");
+}
+
+TEST_P(OrderTest, ARetriedReadDoesNotSeeALaterWriteOfItsCapnpConnection) {
+  const std::string node = StartCounter();
+  auto& network = cluster_->world().machine("client").control().network();
+  auto dialed = cluster_->Await(network.Dial(cluster_->world().Ip(node) + ":7100", kShort));
+  capnp::TwoPartyClient rpc(*dialed.stream);
+  auto asked = rpc.bootstrap().castAs<gateway::Node>().actorRequest();
+  asked.setType(capnp::typeId<Counter>());
+  asked.setKey(kj::StringPtr("x").asBytes());
+  ReadAndWriteWithRetries(asked.send().getActor().castAs<Counter>(), node);
+  EXPECT_EQ(early_, "1");
+  EXPECT_EQ(late_, "2");
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OrderTest, ::testing::Range<uint64_t>(1, 4));

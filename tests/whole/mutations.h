@@ -173,6 +173,7 @@ inline std::vector<BrokenRule> AllMutations() {
       {&kOvertakenRuns, FoundBy::kModel, "OrderTest.WhatIsRunBehindWhatWasSentBehindItIsFoundOut"},
       {&kLaneChangesLink, FoundBy::kModel,
        "OrderTest.ALaneThatChangesItsLinkWithCallsInFlightIsFoundOut"},
+      {&kChangePassesRead, FoundBy::kModel, "OrderTest.AWriteThatPassesAnOpenReadIsFoundOut"},
       {&kReadsInsideTurns},
       {&kPassivatedEarly, FoundBy::kTrial,
        "LifeTest.AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut"},

@@ -96,6 +96,11 @@ export class Schema {
     return seconds && 1_000 * seconds;
   }
 
+  // Whether the method only reads, and does not wait for a workflow.
+  isRead(path) {
+    return this.#methods.get(nameOf(path))?.["x-troupe-read"] === true;
+  }
+
   // `field` is the name of the field that has the value.
   #convert(schema, value, field) {
     if (schema === undefined) {

@@ -1,4 +1,7 @@
 // SocketCalls: the unanswered calls of a SocketClient, which each new connection sends again.
+//
+// A read that is sent again runs again, and must not see its client's later changes. So a change is
+// held back while a read of the same actor is open. A call gets its id when it is no longer held.
 import { TroupeError } from "./answers.js";
 import { countdown, defaultTimeout, longestNodeTimeout } from "./refs.js";
 
@@ -9,14 +12,22 @@ const encoder = new TextEncoder();
 
 export class SocketCalls {
   #connection;
+  #nextId;
+  #isRead;
+  #all = new Set();
+  // By actor. Each has the `held` calls, and for each path the number of its other, `open` calls.
+  #lanes = new Map();
   // By id, in rising order. All that this connection has sent are older than all the others.
   #sent = new Map();
   #unsent = new Map();
   #bytes = 0;
   #sentBytes = 0;
 
-  constructor(connection) {
+  // `isRead` gets the path of a method, and returns undefined until the schema has arrived.
+  constructor(connection, { nextId, isRead }) {
     this.#connection = connection;
+    this.#nextId = nextId;
+    this.#isRead = isRead;
   }
 
   // Of the calls that this connection has sent, and that are not answered yet.
@@ -25,13 +36,13 @@ export class SocketCalls {
   }
 
   // Resolves to the JSON of the results. If `check` is a promise, this call and all later ones wait
-  // for it, and this one fails with its error.
-  add(id, path, json, { timeout, signal, idempotencyKey, failFast, check }) {
+  // for it, and this one fails with its error. `described` resolves when the schema has arrived.
+  add(path, json, { timeout, signal, idempotencyKey, failFast, check, described }) {
     const type = path.startsWith("topics/") ? "publish" : "call";
     const head = JSON.stringify({ type, path: `/${path}`, idempotencyKey, failFast });
     const text = `${head.slice(0, -1)},"params":${json}}`;
     const bytes = encoder.encode(text).length + numbersBytes;
-    const count = this.#sent.size + this.#unsent.size;
+    const count = this.#all.size;
     if (count >= most.calls || this.#bytes > most.bytes) {
       check?.catch(() => {});
       const open = `${count} calls with ${this.#bytes} bytes are unanswered`;
@@ -40,7 +51,7 @@ export class SocketCalls {
     const limit = Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
     return new Promise((resolve, reject) => {
       const giveUp = (error) => {
-        this.#take(id)?.reject(error);
+        this.#take(call)?.reject(error);
         this.#pump();
       };
       const abort = () => giveUp(signal.reason);
@@ -52,9 +63,18 @@ export class SocketCalls {
         signal?.removeEventListener("abort", abort);
       };
       const times = { timeout, limit, left: countdown(limit) };
-      const call = { path, text, bytes, check, ...times, resolve, reject, release };
-      this.#unsent.set(id, call);
+      const lane = this.#laneOf(path);
+      const call = { path, lane, text, bytes, check, ...times, resolve, reject, release };
+      this.#all.add(call);
       this.#bytes += bytes;
+      lane.held.add(call);
+      this.#advance(lane);
+      if (lane.held.has(call)) {
+        described.then(() => {
+          this.#advance(lane);
+          this.#pump();
+        });
+      }
       check?.then(() => {
         call.check = undefined;
         this.#pump();
@@ -64,8 +84,9 @@ export class SocketCalls {
   }
 
   onAnswer({ id, error, results }) {
-    if (error) this.#take(id)?.reject(error);
-    else this.#take(id)?.resolve(results);
+    const call = this.#take(this.#sent.get(id) ?? this.#unsent.get(id));
+    if (error) call?.reject(error);
+    else call?.resolve(results);
     this.#pump();
   }
 
@@ -77,7 +98,7 @@ export class SocketCalls {
   }
 
   failAll(error) {
-    for (const id of [...this.#sent.keys(), ...this.#unsent.keys()]) this.#refuse(id, error);
+    for (const call of [...this.#all]) this.#refuse(call, error);
   }
 
   // Calls `act` after `ms`. Unless the program has chosen a `timeout`, it also waits for the end of
@@ -97,16 +118,35 @@ export class SocketCalls {
     return new TroupeError(cause ? `${text}: ${cause.message}` : text, "disconnected", { cause });
   }
 
+  #laneOf(path) {
+    const [kind, type, key] = path.split("/");
+    const actor = `${kind}/${type.toLowerCase()}/${key}`;
+    if (!this.#lanes.has(actor)) this.#lanes.set(actor, { actor, held: new Set(), open: new Map() });
+    return this.#lanes.get(actor);
+  }
+
+  // Queues the held calls up to the first that may be a change behind a read.
+  #advance({ held, open }) {
+    for (const call of held) {
+      const holds = (path) => path !== call.path && this.#isRead(path) !== false;
+      if ([...open.keys()].some(holds) && !this.#isRead(call.path)) return;
+      held.delete(call);
+      open.set(call.path, (open.get(call.path) ?? 0) + 1);
+      call.id = this.#nextId();
+      this.#unsent.set(call.id, call);
+    }
+  }
+
   #pump() {
     if (this.#connection.state !== "open") return;
     const { calls, bytes } = this.#connection.welcome;
     for (const [id, call] of this.#unsent) {
       if (this.#sent.size >= calls || this.#sentBytes >= bytes || call.check) return;
       if (call.left() <= 0) {
-        this.#take(id).reject(this.noAnswer(call.path, call.limit));
+        this.#take(call).reject(this.noAnswer(call.path, call.limit));
       } else if (call.bytes > bytes) {
         const text = `the call has ${call.bytes} bytes; at most ${bytes} are allowed`;
-        this.#refuse(id, new TroupeError(text, "refused", { status: 413 }));
+        this.#refuse(call, new TroupeError(text, "refused", { status: 413 }));
       } else {
         this.#send(id, call);
       }
@@ -125,19 +165,24 @@ export class SocketCalls {
     call.retried = true;
   }
 
-  #refuse(id, cause) {
-    const { retried, reject } = this.#take(id);
+  #refuse(call, cause) {
+    const { retried, reject } = this.#take(call);
     const text = `the call may have run; then: ${cause.message}`;
     reject(retried ? new TroupeError(text, "disconnected", { cause }) : cause);
   }
 
-  #take(id) {
-    const call = this.#sent.get(id) ?? this.#unsent.get(id);
-    if (call === undefined) return undefined;
+  // Returns undefined if the call has ended already.
+  #take(call) {
+    if (!this.#all.delete(call)) return undefined;
+    const { id, path, lane } = call;
     if (this.#sent.delete(id)) this.#sentBytes -= call.bytes;
     this.#unsent.delete(id);
     this.#bytes -= call.bytes;
     call.release();
+    if (!lane.held.delete(call)) lane.open.set(path, lane.open.get(path) - 1);
+    if (lane.open.get(path) === 0) lane.open.delete(path);
+    this.#advance(lane);
+    if (lane.open.size === 0) this.#lanes.delete(lane.actor);
     return call;
   }
 }

@@ -14,6 +14,7 @@ export class SocketClient {
   #calls;
   #refs = new Refs(this.#call.bind(this), this.#fetchSchema.bind(this));
   #lastId = 0;
+  #schema; // The last one that has arrived.
   // Requests that each new connection makes again, by id. Each has message(), onAnswer(message) and
   // onEnd(error), and may have `undo`: the type of the message that takes it back.
   #standing = new Map();
@@ -34,7 +35,10 @@ export class SocketClient {
         for (const id of this.#standing.keys()) this.#remove(id).onEnd(error);
       },
     });
-    this.#calls = new SocketCalls(this.#connection);
+    this.#calls = new SocketCalls(this.#connection, {
+      nextId: () => ++this.#lastId,
+      isRead: (path) => this.#schema?.isRead(path),
+    });
   }
 
   get state() {
@@ -101,11 +105,15 @@ export class SocketClient {
   async #call(path, params = {}, options = {}) {
     this.#requireUsable(options);
     if (options.token !== undefined) throw new TypeError("a call on a socket has no own token");
-    this.#refs.loadSchema(); // The node answers this first.
+    // The node answers this first. resultsOf() reports its error.
+    const described = this.#refs.loadSchema().then(
+      (schema) => (this.#schema = schema),
+      () => {},
+    );
     const json = toJson(params);
     const check = this.#refs.checkParams(path, json);
-    const all = { ...this.#options, ...options, check };
-    const answer = this.#calls.add(++this.#lastId, path, json, all);
+    const all = { ...this.#options, ...options, check, described };
+    const answer = this.#calls.add(path, json, all);
     return this.#refs.resultsOf(path, answer);
   }
 

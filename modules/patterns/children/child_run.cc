@@ -31,6 +31,7 @@ class ChildSet::Run::OwnOrigin final : public CallOrigin {
     std::erase_if(within.chain, [](const ChainLink& link) { return IsChildKey(link.actor.key); });
     header.chain = std::move(within.chain);
     header.metadata = within.metadata.And(options.metadata);
+    header.is_read = options.is_read;
     const absl::Time now = run_->host().clock().Now();
     const absl::Time deadline =
         std::min(now + std::min(options.TimeLimit(), kDeadlineMax), within.deadline);

@@ -192,7 +192,7 @@ ActorPool::ActorPool(const WorkerParts& worker)
       quarantine_(worker.self.quarantine),
       suspects_(worker.self.suspects),
       node_(worker.self.introduction.node),
-      caller_(worker.router),
+      caller_(worker.router, Router::Caller::Of::kMany),
       tasks_(host_.log(), "a pool's bookkeeping failed") {}
 
 ActorPool::~ActorPool() noexcept(false) { types_.clear(); }

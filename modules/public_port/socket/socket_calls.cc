@@ -167,6 +167,7 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
       return self_.Refuse(message, Problem(400, Words(*e)));
   }
   header.metadata = call.options.metadata;
+  header.is_read = method.read_only && message.type != SocketRequest::kPublish;
   if (call.options.id) header.id = ClientCall{*call.options.id, kChosenId};
   if (message.fail_fast) header.patience = wire::Patience::FAIL_FAST;
   Number(message, sequence, header);

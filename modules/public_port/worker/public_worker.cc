@@ -15,7 +15,8 @@ namespace {
 // Sends the calls of the public port into the cluster, while their share of the memory lasts.
 class PublicOrigin final : public CallOrigin {
  public:
-  explicit PublicOrigin(PublicWorker& worker) : worker_(worker), caller_(worker.parts.router) {}
+  explicit PublicOrigin(PublicWorker& worker)
+      : worker_(worker), caller_(worker.parts.router, Router::Caller::Of::kMany) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
     if (auto why = worker_.WhyNoMemoryFor(params.size_bytes())) return *std::move(why);
@@ -36,7 +37,7 @@ class PublicOrigin final : public CallOrigin {
 // Sends the few calls that the port needs for itself, which the public's share does not limit.
 class PortsOwnOrigin final : public CallOrigin {
  public:
-  explicit PortsOwnOrigin(Router& router) : caller_(router) {}
+  explicit PortsOwnOrigin(Router& router) : caller_(router, Router::Caller::Of::kMany) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
     return caller_.Call({target, interface_id, method_id}, std::move(params), options);

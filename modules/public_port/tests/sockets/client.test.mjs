@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { SocketClient } from "../../../clients/javascript/index.js";
 import { Ledger } from "./ledger.mjs";
-import { Plaza, many, until } from "./plaza.mjs";
+import { Plaza, WebSocket, many, until } from "./plaza.mjs";
 
 test("a ledger holds through a freeze and a kill", async (t) => {
   const plaza = await Plaza.start(t);
@@ -57,6 +57,50 @@ test("a client tries a balancer again quickly while that chooses a frozen node",
   assert.equal(waits[13], 1_000, "the line may have become slow");
 });
 
+test("a change waits for an open read of its actor, and for nothing else", async (t) => {
+  const calls = [];
+  let socket;
+  class WebSocket {
+    readyState = 1;
+    constructor() {
+      socket = this;
+      queueMicrotask(() => this.onopen());
+    }
+    send(text) {
+      const message = JSON.parse(text);
+      if (message.type === "hello") answer({ type: "welcome", calls: 64, bytes: 1e6 });
+      if (message.type === "schema") this.schemaId = message.id;
+      if (message.type === "call") calls.push(message);
+    }
+    close() {}
+  }
+  const answer = (message) => socket.onmessage({ data: JSON.stringify(message) });
+  const sent = () => calls.map(({ path }) => path.replace("/actors/Stall/", "")).join(" ");
+  const client = new SocketClient("ws://node", { WebSocket });
+  t.after(() => client.close());
+  await until(() => client.state === "open");
+  const [ann, bob] = [client.actor("Stall", "ann"), client.actor("Stall", "bob")];
+  const made = [ann.add(), ann.value(), ann.value(), ann.add(), bob.add(), bob.say()];
+  for (const call of made) call.catch(() => {});
+  assert.equal(sent(), "ann/add bob/add", "any method may be a read until the schema has come");
+
+  const method = (marks) => ({ post: { responses: {}, ...marks } });
+  const paths = {
+    "/actors/Stall/{key}/add": method(),
+    "/actors/Stall/{key}/say": method(),
+    "/actors/Stall/{key}/value": method({ "x-troupe-read": true }),
+  };
+  answer({ type: "result", id: socket.schemaId, results: { paths, components: {} } });
+  await until(() => calls.length >= 5);
+  const early = "ann/add bob/add ann/value ann/value bob/say";
+  assert.equal(sent(), early);
+  answer({ type: "result", id: calls[3].id, results: {} });
+  assert.equal(sent(), early);
+  answer({ type: "result", id: calls[2].id, results: {} });
+  assert.equal(sent(), `${early} ann/add`);
+  assert.ok(calls.every(({ id }, i) => i === 0 || id > calls[i - 1].id));
+});
+
 // Passes 400 kbit/s.
 async function* slowly(source) {
   for await (const chunk of source) {
@@ -91,6 +135,26 @@ test("with one node", { concurrency: true }, async (t) => {
       client.close();
       await assert.rejects(open, { kind: "disconnected", message: /may have run/ });
       await assert.rejects(stall.add(), { kind: "refused", message: "the client is closed" });
+    },
+
+    async "a read that is sent again does not see a later change"() {
+      // The first socket loses all answers from some point on, and is then closed.
+      let first;
+      class Losing extends WebSocket {
+        constructor(url) {
+          super(url);
+          first ??= this;
+        }
+      }
+      const stall = plaza.login("rea", { WebSocket: Losing }).actor("Stall", "rea");
+      await stall.add({ by: 1 });
+      const lost = once(first, "message");
+      first.onmessage = () => {};
+      const [read, write] = [stall.value(), stall.add({ by: 1 })];
+      await lost;
+      await setTimeout(100); // A write that has been sent runs meanwhile.
+      first.terminate();
+      assert.deepEqual([await read, await write], [{ value: 1 }, { value: 2 }]);
     },
 
     async "a message names the user who has published it"() {

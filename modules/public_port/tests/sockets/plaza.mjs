@@ -9,7 +9,7 @@ import { createSecureContext } from "node:tls";
 import { SocketClient } from "../../../clients/javascript/index.js";
 import { Cluster, freePort } from "../../../clients/javascript/test/cluster.js";
 
-const WebSocket = createRequire(import.meta.url)("ws");
+export const WebSocket = createRequire(import.meta.url)("ws");
 export const slowdown = Number(process.env.TROUPE_TEST_SLOWDOWN ?? 1);
 const rules = `allow = ["Stall/{user}", "read Crier/*", "publish Crier.said/*", "join Stall/*"]`;
 
