@@ -1,7 +1,11 @@
 // WorkPool: threads for blocking calls and long computations, which would hold up an event loop.
 //
 // Other threads handle files, so that work in this pool never delays access to a node's disk.
-// Threads start when they are needed. If too many jobs already wait, Run() fails with OVERLOADED.
+//
+// Each actor type has its own share of the threads and of the queue, so that work which hangs
+// delays only its own type. A job belongs to the type whose UserCode calls Run(). All other jobs,
+// such as troupe's own, have one more share. If the queue of a share is full, Run() fails with
+// OVERLOADED. Threads start when they are needed, and as many as one share has stay while idle.
 //
 // Thread-safe. Destroy the pool only when no promise of Run() is left. The destructor waits up to
 // two seconds for jobs that still run, and then leaves them running.
@@ -17,6 +21,7 @@ namespace troupe {
 
 class Host;
 
+// The limits of each share.
 inline constexpr size_t kPoolThreads = 16;
 inline constexpr size_t kPoolWorkMax = 1024;  // Jobs that may wait for a thread.
 
@@ -34,6 +39,7 @@ class WorkPool {
 
  private:
   struct Job;
+  struct Share;
   struct State;
   class Waiter;
   static void Serve(const std::shared_ptr<State>& state);

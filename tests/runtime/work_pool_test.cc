@@ -6,14 +6,19 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <chrono>
+#include <condition_variable>
 #include <latch>
 #include <memory>
+#include <mutex>
 #include <stdexcept>
+#include <string>
 #include <thread>
 #include <vector>
 
 #include "kj/debug.h"
 #include "kj/vector.h"
+#include "troupe/runtime/user_code.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
@@ -79,6 +84,75 @@ TEST_F(WorkPoolTest, RefusesWhatIsTooMuchAndGoesOnAfterIt) {
   second.wait(scope_);
   third.wait(scope_);
   pool.Run(host_, [] {}).wait(scope_);
+}
+
+UserCode CodeOfType(uint64_t type, const char* name) {
+  return UserCode({.type = type, .type_name = name, .key = "k"});
+}
+
+TEST_F(WorkPoolTest, WorkThatHangsDelaysOnlyItsOwnType) {
+  std::latch gate(1), begun(kPoolThreads);
+  std::atomic<size_t> ran = 0;
+  kj::Vector<kj::Promise<void>> hanging;
+  {
+    const UserCode::Scope scope(CodeOfType(1, "Printer"));
+    for (size_t i = 0; i < kPoolThreads; ++i) {
+      hanging.add(host_.Offload([&] {
+        begun.count_down();
+        gate.wait();
+      }));
+    }
+    begun.wait();
+    for (size_t i = 0; i < kPoolWorkMax; ++i) hanging.add(host_.Offload([&] { ++ran; }));
+    EXPECT_THAT(ErrorOf(host_.Offload([] {}), scope_),
+                HasSubstr("for actors of type Printer, all 16 threads for Offload() are busy"));
+  }
+  EXPECT_EQ(ErrorOf(host_.Offload([] {}), scope_), "(none)");
+  {
+    const UserCode::Scope scope(CodeOfType(2, "Mailer"));
+    EXPECT_EQ(ErrorOf(host_.Offload([] {}), scope_), "(none)");
+  }
+  EXPECT_EQ(ran, 0u);
+  gate.count_down();
+  kj::joinPromises(hanging.releaseAsArray()).wait(scope_);
+  EXPECT_EQ(ran, kPoolWorkMax);
+}
+
+TEST_F(WorkPoolTest, KeepsOnlyTheIdleThreadsOfOneShare) {
+  constexpr int kThreads = 2, kTypes = 5;
+  // Static, because the destructors of the last threads' variables may run after the pool's.
+  static std::mutex mutex;
+  static std::condition_variable changed;
+  static int ended;
+  ended = 0;
+  struct Farewell {
+    ~Farewell() {
+      const std::lock_guard lock(mutex);
+      ++ended;
+      changed.notify_all();
+    }
+  };
+  const auto await_ends = [](int count) {
+    std::unique_lock lock(mutex);
+    changed.wait_for(lock, std::chrono::minutes(1), [count] { return ended >= count; });
+    return ended;
+  };
+  {
+    WorkPool pool(kThreads, 0);
+    std::latch all(ptrdiff_t{kThreads} * kTypes);
+    kj::Vector<kj::Promise<void>> runs;
+    for (int i = 0; i < kThreads * kTypes; ++i) {
+      const UserCode::Scope scope(CodeOfType(1 + i % kTypes, "Printer"));
+      runs.add(pool.Run(host_, [&] {
+        static thread_local const Farewell farewell;
+        all.arrive_and_wait();
+      }));
+    }
+    kj::joinPromises(runs.releaseAsArray()).wait(scope_);
+    EXPECT_EQ(await_ends(kThreads * (kTypes - 1)), kThreads * (kTypes - 1));
+    pool.Run(host_, [] {}).wait(scope_);
+  }
+  EXPECT_EQ(await_ends(kThreads * kTypes), kThreads * kTypes);
 }
 
 TEST_F(WorkPoolTest, WhatNobodyWaitsForIsNotBegun) {

@@ -93,7 +93,7 @@ class BlobStore {
   Host& host_;
   const std::shared_ptr<BlobFiles> files_;
   const Hooks hooks_;
-  Turnstile disk_{8};  // The store uses at most half of the threads of Host::Offload().
+  Turnstile disk_{8};  // The store uses at most half of troupe's share of Offload().
   std::map<Id128, Replica> replicas_;
   std::set<std::pair<absl::Time, Id128>> expiries_;
   std::map<uint64_t, Hold> holds_;
