@@ -27,6 +27,15 @@ namespace {
 // Returns true if a pool or the threads for Offload() have not taken the work.
 bool HasFoundNoRoom(const kj::Exception& error) { return ErrorCodeOf(error) == ErrorCode::kBusy; }
 
+// Returns the method, if this node knows that a call of it may change the actor `target`.
+const MethodInfo* FindChange(const ActorSelf& caller, const ActorId& target, uint64_t interface_id,
+                             uint16_t method_id) {
+  if (IsObserverKey(target.key) || IsPoolKey(target.key)) return nullptr;
+  const ActorType* const type = caller.worker.registry().Find(target.type);
+  const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
+  return method == nullptr || method->read_only ? nullptr : method;
+}
+
 struct OffloadedJob {
   explicit OffloadedJob(kj::Function<void()> work) : work(kj::mv(work)) {}
 
@@ -303,6 +312,13 @@ void CallOrigins::TryLocal(CallHeader& header) {
 kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface_id,
                                        uint16_t method_id, Payload params,
                                        const SendOptions& options) {
+  const bool may_only_read = kept_.open() ? !kept_.in_run() : kept_.reads > 0;
+  // The callee would refuse a change, too, but only a caller that waits would hear of it.
+  if (const auto* change =
+          may_only_read ? FindChange(self_, target, interface_id, method_id) : nullptr) {
+    return RejectedCall(Failed(absl::StrCat(self_.Name(), " has called ", change->name, " on ",
+                                            self_.worker.NameOf(target), kWhereNoEffectIsAllowed)));
+  }
   if (!kept_.open()) {
     if (kept_.reads == 0) {
       return Failed(absl::StrCat("actor ", self_.Name(),
