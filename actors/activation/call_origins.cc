@@ -118,7 +118,6 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const SendOptions& options) override {
     static constexpr ReplyNote kIgnoring{.outcome = Ending::kGone, .ignores_declared_errors = true};
-    if (TaskGroup::CurrentMayRunAgain()) Throw(NotInTransactionBody("use Tell()"));
     kept().Tell(target, interface_id, method_id, params, options.metadata,
                 options.ignores_declared_errors ? BytesOfNote(kIgnoring) : std::string_view());
     return {EmptyResults()};

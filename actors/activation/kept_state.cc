@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/storage_quota.h"
+#include "troupe/actors/call_origin.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
@@ -310,6 +311,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
                      const Payload& params, const CallMetadata& metadata,
                      std::string_view reply_note, Pacing pacing) {
   RequireTurnThatGoesOn("Tell()");
+  if (TaskGroup::CurrentMayRunAgain()) Throw(NotInTransactionBody("use Tell()"));
   if (target.type == 0) {
     Throw(
         Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));
