@@ -42,6 +42,7 @@ function(troupe_install_package)
     FILES ${PROJECT_BINARY_DIR}/troupe-config.cmake
           ${PROJECT_BINARY_DIR}/troupe-config-version.cmake
           ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_schema.cmake
+          ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_precompile.cmake
           ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_containers.cmake
     DESTINATION ${to} COMPONENT troupe)
   install(PROGRAMS ${PROJECT_SOURCE_DIR}/tools/cmake/link_static.sh DESTINATION ${to} COMPONENT troupe)

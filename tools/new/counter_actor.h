@@ -5,9 +5,6 @@
 #include "counter.troupe.h"
 
 class CounterActor final : public Counter::Actor {
-  Task<uint64_t> Add(uint64_t by) override {
-    if (by == 0) throw troupe::Error("nothing to add");  // The caller gets it. Nothing changes.
-    co_return state_.value += by;
-  }
-  Task<uint64_t> Value() const override { co_return state_.value; }
+  Task<uint64_t> Add(uint64_t by) override;
+  Task<uint64_t> Value() const override;
 };
