@@ -22,9 +22,13 @@ jobs:
       - name: Install git, from whose commit the gate takes its seeds
         run: apt-get update && apt-get install --yes --no-install-recommends git ca-certificates zstd
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # The lint asks the history which files are new.
       - uses: actions/cache@v4
         with:
-          path: ~/.cache/ccache
+          path: |
+            ~/.cache/ccache
+            ~/.cache/troupe
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
       - name: Run the gate

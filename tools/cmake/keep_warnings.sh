@@ -1,7 +1,7 @@
 #!/bin/sh
 # keep_warnings.sh COMMAND...: runs the compiler command, and keeps its messages beside the object
-# file, in OBJECT.warnings. `./dev lint` fails if one of these files is not empty. So it needs no
-# second build with -Werror, and a warning does not stop other builds.
+# file, in OBJECT.warnings. `./dev warnings` fails if one of these files is not empty. So it needs
+# no second build with -Werror, and a warning does not stop other builds.
 set -u
 
 object='' previous=''

@@ -70,6 +70,12 @@ if(PYTHON3)
   troupe_add_test(docs_reference_test
     COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/reference.py --check $<TARGET_FILE_DIR:troupe>)
   troupe_add_test(tools_headers_test COMMAND ${PYTHON3} ${here}/check_headers.py)
+  troupe_add_test(tools_lint_test COMMAND ${PYTHON3} ${here}/lint_test.py TIMEOUT 300)
+endif()
+if(TROUPE_CHECK)  # Lets `./dev lint` check the project of `troupe new`.
+  add_library(new_project OBJECT ../new/counter_actor.cc ../new/main.cc)
+  troupe_schema(new_project ../new/counter.capnp)
+  target_link_libraries(new_project PRIVATE troupe::all troupe_flags)
 endif()
 troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
