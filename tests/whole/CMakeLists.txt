@@ -25,6 +25,9 @@ troupe_test(whole_bank_test SOURCES bank/bank_test.cc DEPENDS troupe::storm ops_
 troupe_schema(whole_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
 target_include_directories(whole_bank_test
   PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
+troupe_test(whole_endings_test SOURCES endings/slips_test.cc endings/table_test.cc
+  DEPENDS troupe::sim troupe::all)
+troupe_schema(whole_endings_test endings/endings.capnp)
 file(GLOB sources CONFIGURE_DEPENDS hostile/*_test.cc)
 troupe_test(whole_hostile_test SOURCES ${sources}
   DEPENDS troupe::sim troupe::compute troupe_test_actors transactions_test_actors
