@@ -100,7 +100,7 @@ constexpr const char* kCommands = R"(
                            differ; needs --yes
   runs end WHICH           ends paused runs, or any run by its id. Their effects stay; needs --yes
   dead-letters [show] [WHICH]
-                           lists the one-way calls, reminders and notices that have failed. WHICH
+                           lists the work that has failed while nobody waited for it. WHICH
                            is an id, TYPE/KEY, or the beginning of such names and *
   dead-letters retry WHICH
                            tells them again, unless they have had effects

@@ -329,6 +329,14 @@ bool ActorParts::OnTurnFailed(TableId table, const kj::Exception& failure, Actor
     is_taken = Part(table, "its module", "a module").TakesFailure(failure, next);
   };
   if (RunHook(offer) != nullptr) kept.Rows().Undo();
+  if (is_taken && FindDeep(table) == nullptr) {  // A deep part can write its own line.
+    if (const auto held_back = self.worker.retry_warnings().Admit(self.Now())) {
+      self.host.log().Warning("a turn without a caller failed", {{"actor", Name()},
+                                                                 {"turn", NamesOf(table).turn},
+                                                                 {"error", Words(failure)},
+                                                                 {"not_logged", *held_back}});
+    }
+  }
   if (is_taken) return true;
   if (next == ActorPart::Next::kGoOn) GiveUpTurn(table);
   return false;

@@ -107,6 +107,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps {{ $value }} dead letters: see `troupe dead-letters`"
 
+      - alert: TroupeWorkFails
+        expr: sum by(cluster, what) (troupe_work_failing) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.what }} keeps failing in cluster {{ $labels.cluster }} ({{ $value }} of them): see `troupe status`"
+
       # For a backup each night, which may take some hours. A node without replicas knows of no backup.
       - alert: TroupeBackupOld
         expr: time() - (max by(cluster) (troupe_last_backup_timestamp_seconds) > 0) > 30 * 3600
