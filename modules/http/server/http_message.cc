@@ -107,11 +107,25 @@ std::string LastText(HttpReply reply) {
 
 HttpReply NoMapYet() { return Problem(503, "this node has no cluster map yet", "disconnected"); }
 
+void AddErrorCode(const kj::Exception& error, HttpReply& problem) {
+  // The numbers are those of workflows/started.h, which a build may lack.
+  static constexpr std::pair<ErrorCode, const char*> kNames[] = {
+      {ErrorCode::kEnded, "terminated"},    {ErrorCode{257}, "workflow-cancelled"},
+      {ErrorCode{259}, "workflow-running"}, {ErrorCode{261}, "workflow-unknown"},
+      {ErrorCode{262}, "workflow-ended"},   {ErrorCode{263}, "workflow-ending"},
+      {ErrorCode{264}, "workflow-id-taken"}};
+  for (const auto& [code, name] : kNames) {
+    if (code == ErrorCodeOf(error))
+      problem.body = Json::Raw(problem.body).Add({{"code", name}}).text();
+  }
+}
+
 HttpReply ProblemOf(const kj::Exception& error, bool late) {
   const std::string text = Words(error);
   const bool of_method = IsFromCallee(error);
   const auto quote = [&](unsigned status, std::string_view kind = {}) {
     HttpReply reply = Problem(status, text, kind);
+    AddErrorCode(error, reply);
     reply.cause = std::make_shared<kj::Exception>(error);
     return reply;
   };

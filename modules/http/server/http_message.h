@@ -75,6 +75,8 @@ HttpReply NoMapYet();  // The answer of a node that has not joined a cluster yet
 // Returns the answer for a call that has failed. `late` is true if the call had used up its time
 // limit.
 HttpReply ProblemOf(const kj::Exception& error, bool late);
+// Adds the member "code" to a Problem(), if `error` has a code that has a name in HTTP.
+void AddErrorCode(const kj::Exception& error, HttpReply& problem);
 inline HttpReply Healthy() { return {.body = R"({"status":"running"})"}; }
 
 // Returns the status line and the headers, with the empty line after them.

@@ -77,6 +77,7 @@ Json ProblemSchema() {
        {"title", OfType("string")},
        {"status", OfType("integer")},
        {"detail", OfType("string")},
+       {"code", OfType("string")},
        {"error", OfType("string")},
        {"value", OfType("object")},
        {"kind", OneOfTexts({"failed", "overloaded", "disconnected", "unimplemented"})}});

@@ -182,7 +182,10 @@ HttpReply Refusals::ForPublic(HttpReply reply, std::string_view what, RefusedCli
   } else {
     StrangerLog(host_).Info("a public call has failed", {{"reason", Words(cause)}});
   }
-  return Problem(reply.status, PublicWordsFor(reply.status, ErrorCodeOf(cause)), reply.kind);
+  HttpReply shown =
+      Problem(reply.status, PublicWordsFor(reply.status, ErrorCodeOf(cause)), reply.kind);
+  AddErrorCode(cause, shown);
+  return shown;
 }
 
 }  // namespace troupe
