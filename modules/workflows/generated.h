@@ -7,6 +7,7 @@ namespace troupe::workflows {
 
 // These run a call of a workflow, a signal, a result or a method of HasWorkflows.
 Dispatched RunStart(ActorBase& actor, uint64_t interface_id, uint16_t method_id, AnyCall call);
+Dispatched RunStartAgain(ActorBase& actor, uint64_t result_interface, AnyCall call);
 Dispatched RunSignal(ActorBase& actor, uint64_t signal, std::string_view name, AnyCall call);
 Dispatched RunResult(ActorBase& actor, uint64_t interface_id, AnyCall call);
 Dispatched RunHasWorkflows(ActorBase& actor, uint16_t method_id, AnyCall call);

@@ -14,6 +14,9 @@ struct RetryPolicy {
   // The workflow gets the last error when either of these is reached.
   absl::Duration give_up_after = absl::Hours(24);
   uint32_t attempts_max = UINT32_MAX;
+  // For a request that is a compensation: how long its service remembers an idempotency key. If it
+  // is given up with an unknown outcome, an operator can send it again only within this time.
+  absl::Duration key_lifetime = absl::Hours(24);
 };
 
 }  // namespace troupe

@@ -4,9 +4,10 @@
 #include "troupe/actors/module_context.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/fail.h"
-#include "troupe/runtime/handoff.h"
 #include "troupe/runtime/type_name.h"
+#include "troupe/workflows/recorded_request.h"
 
 namespace troupe {
 namespace {
@@ -14,15 +15,17 @@ namespace {
 using workflows::Attempted;
 using workflows::Earlier;
 using workflows::Effect;
+using workflows::RecordedRequest;
+using workflows::StartOfPath;
 
 // Lets a Cancelled keep its class in a promise, as a declared error does. No struct has this id,
 // because its highest bit is not set.
 constexpr internal::ErrorClass kCancelledClass{
-    .id = 1, .raise = [](const kj::Exception&) { throw Cancelled(); }};
+    .id = 1, .raise = [](const kj::Exception&) { throw Cancelled(); }, .is_cancellation = true};
 
-// Returns where the path of a URL begins.
-size_t StartOfPath(const std::string& url) {
-  return std::min(url.find_first_of("/?", sizeof "https:/"), url.size());
+// These statuses say nothing about an earlier attempt, because the service has not looked at it.
+bool IsBlind(unsigned status) {
+  return status == 401 || status == 403 || status == 404 || status == 409;
 }
 
 Attempted Refusal(const std::string& url, const WebAnswer& answer) {
@@ -43,11 +46,9 @@ Attempted JudgeStep(const WebRequest& sent, const WebAnswer& answer, Earlier ear
     refusal.retry_after = absl::Seconds(1);
     return refusal;
   }
-  // These statuses say nothing about an earlier attempt, because the service has not looked at it.
-  const bool is_blind = status == 401 || status == 403 || status == 404 || status == 409;
-  return {EncodeAnswer(answer), status < 400                        ? Effect::kTaken
-                                : earlier.may_have_left && is_blind ? Effect::kUnknown
-                                                                    : Effect::kNone};
+  if (status < 400) return {EncodeAnswer(answer), Effect::kTaken};
+  return {EncodeAnswer(answer),
+          earlier.may_have_left && IsBlind(status) ? Effect::kUnknown : Effect::kNone};
 }
 
 // A client has chosen the text, and a malformed header would make the request fail.
@@ -60,8 +61,9 @@ void AddTrace(const CallMetadata& of_start, WebHeaders& headers) {
     headers.emplace_back(kTraceparent, trace);
 }
 
+// `is_too_late` is asked before each attempt, with the cluster's time.
 kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
-                              Judge judge) {
+                              Judge judge, std::function<bool(absl::Time)> is_too_late = nullptr) {
   const bool is_sent_once = !std::exchange(request.may_retry, false);
   if (is_sent_once) policy.attempts_max = 1;
   AddTrace(steps.metadata(), request.headers);
@@ -69,13 +71,16 @@ kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, Retry
   const std::string what = absl::StrCat(
       request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);
   const std::string name = "request to " + WithoutSecrets(request.url);
-  auto attempt = [request = std::move(request), judge, is_sent_once](
+  auto attempt = [request = std::move(request), judge, is_sent_once, is_too_late](
                      Host& host, std::string key, Earlier earlier) -> kj::Promise<Attempted> {
     if (is_sent_once && earlier.may_have_left)
       return Failed("the request may have been sent before a failover, and may not be retried");
-    constexpr char kHeader[] = "Idempotency-Key";
+    if (is_too_late && is_too_late(ClusterClock::Of(host).Now()))
+      return Failed(
+          "the request is not sent again, because the service may have forgotten its key");
     WebRequest sent = request;
-    if (FindHeader(sent.headers, kHeader).empty()) sent.headers.emplace_back(kHeader, key);
+    if (FindHeader(sent.headers, workflows::kIdempotencyKeyHeader).empty())
+      sent.headers.emplace_back(workflows::kIdempotencyKeyHeader, key);
     auto answered = [&host, request, judge, earlier](WebAnswer&& answer) {
       if (!SaysTryLater(answer)) return judge(request, answer, earlier);
       Attempted refusal = Refusal(request.url, answer);
@@ -87,32 +92,24 @@ kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, Retry
   return steps.Perform(name, what, policy, std::move(attempt));
 }
 
-// The members of a WebRequest that a compensation records.
-auto RecordedPartOf(WebRequest& request) {
-  return std::tie(request.url, request.body, request.method, request.content_type, request.headers,
-                  request.timeout, request.may_retry);
-}
-using RecordedRequest = std::tuple<std::string, std::string, std::string, std::string, WebHeaders,
-                                   absl::Duration, bool>;
-
-WebRequest DecodeRequest(const std::string& bytes) {
-  WebRequest request;
-  RecordedPartOf(request) = recorded::Decode<RecordedRequest>(bytes);
-  return request;
-}
-
 // All attempts belong to one step, and so have one key. Otherwise a service might refund twice.
-Task<void> SendUndo(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
+Task<void> SendUndo(workflows::Steps& steps, const std::string& arguments, RetryPolicy policy,
                     Effect of_step) {
-  auto judge = [of_step](const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
-    const bool finds_nothing = answer.status == 404 || answer.status == 410;
-    if (answer.status < 300 || (finds_nothing && of_step == Effect::kUnknown)) return Attempted();
+  const RecordedRequest undo = RecordedRequest::Decode(arguments);
+  auto judge = [of_step, has_old_key = undo.key_used_since.has_value()](
+                   const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
+    const unsigned status = answer.status;
+    const bool finds_nothing = status == 404 || status == 410;
+    if (status < 300 || (finds_nothing && of_step == Effect::kUnknown)) return Attempted();
     Attempted refusal = Refusal(sent.url, answer);
+    const bool may_have_run = (earlier.may_have_left || has_old_key) && IsBlind(status);
+    if (status >= 400 && !may_have_run) refusal.effect = Effect::kNone;
     if (earlier.failures + 1 < workflows::kUndoAttempts)
       refusal.retry_after = workflows::PauseOfUndo(earlier.failures);
     return refusal;
   };
-  return Send(steps, std::move(request), policy, judge).ignoreResult();
+  auto is_too_late = [undo](absl::Time now) { return undo.MayBeForgotten(now); };
+  return Send(steps, undo.request, policy, judge, std::move(is_too_late)).ignoreResult();
 }
 
 }  // namespace
@@ -135,8 +132,6 @@ void workflows::ThrowTimedOut(const char* signal) {
   throw Error(absl::StrCat("the signal \"", signal, "\" has not come in time"));
 }
 
-Completion* workflows::PastCompletion() { return &Completion::Past(); }
-
 Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy) {
   return Send(flow.steps_, std::move(request), policy, JudgeStep).then([](std::string&& bytes) {
     return DecodeAnswer(bytes);
@@ -144,23 +139,17 @@ Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy) {
 }
 
 Compensation Workflow::Later(WebRequest request, RetryPolicy policy) {
-  workflows::Undo undo{workflows::Undo::Kind::kRequest, "request to " + WithoutSecrets(request.url),
-                       "", recorded::Encode(RecordedRequest(RecordedPartOf(request)))};
-  // A key for the service may have been replaced since. But another service must not get the
-  // request, because it knows nothing of the step.
-  undo.run = [request, policy](workflows::Steps& steps, std::string arguments, Effect effect) {
-    WebRequest sent = DecodeRequest(arguments);
-    if (WithoutSecrets(sent.url) == WithoutSecrets(request.url)) {
-      sent.url.replace(0, StartOfPath(sent.url), request.url, 0, StartOfPath(request.url));
-      sent.headers = request.headers;
-    }
-    return SendUndo(steps, std::move(sent), policy, effect);
+  std::string name = "request to " + WithoutSecrets(request.url);
+  workflows::Undo undo{workflows::Undo::Kind::kRequest, std::move(name), "",
+                       RecordedRequest{std::move(request), policy.key_lifetime}.Encode()};
+  undo.run = [policy](workflows::Steps& steps, std::string arguments, Effect effect) {
+    return SendUndo(steps, arguments, policy, effect);
   };
   return Compensation(std::move(undo));
 }
 
 Task<void> workflows::SendRecordedRequest(Steps& steps, std::string arguments, Effect effect) {
-  return SendUndo(steps, DecodeRequest(arguments), RetryPolicy(), effect);
+  return SendUndo(steps, arguments, RetryPolicy(), effect);
 }
 
 kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::string tag,
@@ -177,13 +166,15 @@ kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::stri
         *ended = {.effect = Effect::kNone, .error = std::make_shared<Error>(error)};
       }
     };
+    auto retry = [](kj::Exception&& error) {
+      const kj::Exception last = Failed(Words(error));
+      return Attempted{.effect = Effect::kUnknown,
+                       .error = std::make_shared<Error>(IsBug(error) ? AsBug(last) : kj::cp(last)),
+                       .retry_after = absl::ZeroDuration()};
+    };
+    const UserCode::Scope scope(code);  // The work counts for the share of the actor's type.
     return host.Offload(code.Carry(std::move(run)))
-        .then([ended] { return std::move(*ended); },
-              [](kj::Exception&& error) {
-                return Attempted{.effect = Effect::kUnknown,
-                                 .error = std::make_shared<Error>(Failed(Words(error))),
-                                 .retry_after = absl::ZeroDuration()};
-              });
+        .then([ended] { return std::move(*ended); }, retry);
   };
   const std::string shown = absl::StrCat("effect \"", std::string(name), "\"");
   return steps_.Perform(shown, shown + tag, policy, std::move(attempt));

@@ -51,9 +51,9 @@ inline constexpr size_t kWorkflowBytesMax = 8 << 20;
 inline constexpr size_t kWorkflowValueBytesMax = 1'000'000;  // Parameters, a result or a signal.
 inline constexpr size_t kWorkflowNameBytesMax = 256;         // Of an id.
 
-// What the waits of a cancelled workflow throw: the present one, and each later one. It is neither
-// an Error nor a std::exception, so code that handles errors lets it pass. A workflow that has got
-// it ends as cancelled, even if it catches it.
+// What the waits of a cancelled workflow throw: the present one, and each later wait or step. It is
+// neither an Error nor a std::exception, so code that handles errors lets it pass, as Settled()
+// does. A workflow that has got it ends as cancelled, even if it catches it.
 class Cancelled : public kj::Exception {
  public:
   Cancelled();
@@ -185,8 +185,9 @@ class Workflow {
   }
 
   // Calls `work(actor, arguments...)` once, and records its result. It may do all that a method
-  // may, except wait, and may leave out the actor. If it throws, its changes are undone, and Step()
-  // throws. A replay does not call it, so it must not change the workflow's variables.
+  // may, except wait, and may leave out the actor. If it throws, its changes are undone. Step()
+  // then throws an Error, and any other exception makes the workflow stuck. A replay does not call
+  // it, so it must not change the workflow's variables.
   template <typename Work, typename... Arguments>
   auto Step(std::string_view name, Work work, const Arguments&... arguments) {
     workflows::RequireCapturesByValue<Work>();
@@ -367,7 +368,8 @@ class WorkflowOf : public Workflow {
 
   // `co_return flow.ContinueAs().Bill(period + 1);` lets the workflow begin again with these
   // arguments and an empty history, once its function has returned. The successor has the same id
-  // and method. It gets the unread signals and those who await the result, but no compensations.
+  // and method. It gets the unread signals, the children and those who await the result, but no
+  // compensations.
   template <typename Actor = typename Interface::Actor>
   typename Actor::Successor_ ContinueAs() {
     return {ReferTo<Interface>(steps_.SuccessorOrigin(), steps_.actor()), id()};
@@ -382,7 +384,8 @@ Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy = R
 // ---- For the methods of an actor with workflows. These are part of the running turn.
 
 using WorkflowStatus = schema::WorkflowInfo::Status;
-// Returns nothing if the workflow was never started, or has ended long ago.
+// Returns nothing if the workflow was never started, or has ended long ago. One that is RUNNING or
+// STUCK takes signals. One that is ENDING takes only those for which a compensation waits.
 std::optional<WorkflowStatus> StatusOfWorkflow(const ActorContext& context, const std::string& id);
 // Returns false if there is no such workflow, or it has completed or failed.
 bool CancelWorkflow(ActorContext& context, const std::string& id);
@@ -403,8 +406,8 @@ class Workflows final : public Module, public ChecksRows {
  public:
   static constexpr TableId kTable = kWorkflowsTable;
 
-  // An actor remembers a workflow and its result for so long after its end, and starts none under
-  // the same id.
+  // An actor remembers a workflow and its result for so long after its end. In that time, a plain
+  // start with the same id does nothing.
   explicit Workflows(absl::Duration kept = absl::Hours(24)) : kept_(kept) {}
 
   TableId table() const override { return kTable; }

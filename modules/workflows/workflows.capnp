@@ -30,6 +30,20 @@ interface HasWorkflows {
   compensateWorkflow @3 (id :Text) -> ();
   # For a workflow that cannot go on: runs its recorded compensations without asking its function.
   # Calls that have been open for over a minute are given up, and count as possibly done.
+
+  retryStuckWorkflow @4 (id :Text) -> (wasStuck :Bool);
+  # Tries a stuck workflow again now, instead of after its pause. Leaves any other alone.
+
+  failStuckWorkflow @5 (id :Text) -> (wasStuck :Bool);
+  # Does what compensateWorkflow does, but only to a workflow that is stuck.
+}
+
+struct WorkflowStart @0xb7d41c92e5a8f360 {
+  # The answer to the start of a workflow.
+
+  started @0 :Bool;  # False if the id was taken, so that this call has done nothing.
+  run @1 :Text;      # Names the run that has the id now.
+  ended @2 :Bool;    # That run has ended, so the id can be started again.
 }
 
 struct WorkflowInfo {
@@ -48,6 +62,8 @@ struct WorkflowInfo {
   unreadSignals @12 :UInt32;        # Signals that it has accepted, and has ended without.
   failedCompensations @13 :UInt32;  # Each of these is also a dead letter.
   build @14 :Text;                  # Of the program that has begun this generation.
+  run @15 :Text;                    # As in the answer to its start.
+  ending @16 :Bool;                 # It has not ended yet, but refuses signals.
 
   enum Status {
     running @0;
@@ -55,6 +71,7 @@ struct WorkflowInfo {
     completed @2;
     failed @3;
     cancelled @4;
+    ending @5;  # Only from StatusOfWorkflow() in C++. A WorkflowInfo has the field `ending`.
   }
 }
 

@@ -8,6 +8,7 @@
 #include "literals.h"
 #include "names.h"
 #include "taken_names.h"
+#include "workflow_schema.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -815,7 +816,9 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
     }
   }
   if (!AddParams(of, within, method, out)) return std::nullopt;
-  if (!out.stream && !AddResults(of, within, actor, method, out)) return std::nullopt;
+  // The answer to the start of a workflow needs no generated type: see workflows/started.h.
+  const bool has_results = !out.stream && method.getResultStructType() != kWorkflowStartStruct;
+  if (has_results && !AddResults(of, within, actor, method, out)) return std::nullopt;
   AddErrors(of, method, out);
   AddRole(of, actor, method, out);
   return out;

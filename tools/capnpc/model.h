@@ -75,7 +75,7 @@ enum class Results {
 };
 
 // troupe itself implements all methods but the ordinary ones.
-enum class Role { kOrdinary, kWorkflow, kResult, kSignal, kHasWorkflows };
+enum class Role { kOrdinary, kWorkflow, kStartAgain, kResult, kSignal, kHasWorkflows };
 
 struct Method {
   std::string schema_name;  // Such as "deposit".

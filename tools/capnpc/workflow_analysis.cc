@@ -9,9 +9,12 @@ void Analysis::AddRole(Node of, Node actor, SchemaMethod schema, Method& out) {
   constexpr uint64_t kWorkflowsFile = 0xe5c1b7a94d3f6082;
   const auto has = [&](uint64_t id) { return Find(schema.getAnnotations(), id).times > 0; };
   if (of.getScopeId() == kWorkflowsFile) out.role = Role::kHasWorkflows;
-  if (IsResultInterface(of.getId())) {
+  if (IsResultInterface(of.getId()) && out.ordinal == 0) {
     out.role = Role::kResult;
     out.doc = "Waits for the end of the workflow `id`, and returns its results.\n";
+  } else if (IsResultInterface(of.getId())) {
+    out.role = Role::kStartAgain;
+    out.doc = "Starts the workflow `id` in place of its run `ended_run`, if that has ended.\n";
   }
   if (!has(annotation::kWorkflow) && !has(annotation::kSignal)) return;
 

@@ -18,6 +18,7 @@ using Request = capnp::schema::CodeGeneratorRequest;
 using NodeBuilder = capnp::schema::Node::Builder;
 
 constexpr char kWorkflowsImport[] = "/troupe/workflows/workflows.capnp";
+constexpr char kEndedRun[] = "endedRun";
 
 // Returns what the compiler makes of modules/workflows/workflows.capnp (CMakeLists.txt). A user's
 // request lacks these declarations, because the user does not import that file.
@@ -145,7 +146,7 @@ class Expansion {
 
   void AddResultInterface(Node node, uint16_t ordinal) {
     const uint64_t id = ResultInterfaceOf(node.getId(), ordinal);
-    const uint64_t params_id = id + 1, no_results_id = id + 2;
+    const uint64_t params_id = id + 1, again_params_id = id + 3;
     const auto workflow = node.getInterface().getMethods()[ordinal];
     const std::string method_name = workflow.getName().cStr();
     const Node file = schema_.FileOf(node);
@@ -167,7 +168,9 @@ class Expansion {
     nested.setName(name.c_str());
     Extend(node, id);
 
-    auto method = added.initInterface().initMethods(1)[0];
+    const bool starts_again = CanStartAgain(node, workflow);
+    auto methods = added.initInterface().initMethods(starts_again ? 2 : 1);
+    auto method = methods[0];
     method.setName((method_name + "Result").c_str());
     method.setParamStructType(params_id);
     method.setResultStructType(workflow.getResultStructType());
@@ -184,12 +187,59 @@ class Expansion {
     field.initSlot().initType().setText();
     field.getSlot().initDefaultValue().setText("");
 
-    AddNew(no_results_id, prefix, method_name + "$Results")
-        .initStruct()
-        .setPreferredListEncoding(capnp::schema::ElementSize::INLINE_COMPOSITE);
     auto start = Get(node.getId()).getInterface().getMethods()[ordinal];
-    start.setResultStructType(no_results_id);
+    start.setResultStructType(kWorkflowStartStruct);
     start.initResultBrand();
+
+    if (!starts_again) return;
+    methods[1].setName((method_name + "Again").c_str());
+    methods[1].setCodeOrder(1);
+    methods[1].setParamStructType(again_params_id);
+    methods[1].setResultStructType(kWorkflowStartStruct);
+    WriteAgainParams(schema_.Get(workflow.getParamStructType()).getStruct(),
+                     AddNew(again_params_id, prefix, method_name + "Again$Params").initStruct());
+  }
+
+  // Returns false if the workflow is malformed, or its author uses one of the two names.
+  bool CanStartAgain(Node node, capnp::schema::Method::Reader workflow) const {
+    const std::string again = std::string(workflow.getName().cStr()) + "Again";
+    for (auto method : node.getInterface().getMethods()) {
+      if (method.getName() == again.c_str()) return false;
+    }
+    const Node params = schema_.Get(workflow.getParamStructType());
+    const auto fields = params.getStruct().getFields();
+    if (params.getScopeId() != 0 || fields.size() == 0 || !fields[0].getSlot().getType().isText())
+      return false;
+    for (auto field : fields) {
+      if (field.getName() == kEndedRun) return false;
+    }
+    return true;
+  }
+
+  // Inserts the run as the second field and the second pointer. So no field moves when the workflow
+  // gets a further parameter, and a node can convert between the two structs without their schemas.
+  static void WriteAgainParams(capnp::schema::Node::Struct::Reader plain,
+                               capnp::schema::Node::Struct::Builder out) {
+    out.setDataWordCount(plain.getDataWordCount());
+    out.setPointerCount(plain.getPointerCount() + 1);
+    out.setPreferredListEncoding(capnp::schema::ElementSize::INLINE_COMPOSITE);
+    auto fields = out.initFields(plain.getFields().size() + 1);
+    for (unsigned i = 0; i < fields.size(); ++i) {
+      if (i != 1) fields.setWithCaveats(i, plain.getFields()[i == 0 ? 0 : i - 1]);
+      fields[i].setCodeOrder(static_cast<uint16_t>(i));
+      fields[i].getOrdinal().setExplicit(static_cast<uint16_t>(i));
+      auto slot = fields[i].getSlot();
+      if (i > 1 && IsPointer(slot.getType())) slot.setOffset(slot.getOffset() + 1);
+    }
+    fields[1].setName(kEndedRun);
+    fields[1].getSlot().setOffset(1);
+    fields[1].getSlot().initType().setText();
+    fields[1].getSlot().initDefaultValue().setText("");
+  }
+
+  static bool IsPointer(capnp::schema::Type::Reader type) {
+    return type.isText() || type.isData() || type.isList() || type.isStruct() ||
+           type.isInterface() || type.isAnyPointer();
   }
 
   const Request::Reader request_, library_;

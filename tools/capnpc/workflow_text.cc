@@ -9,9 +9,10 @@ namespace {
 
 // Returns the method that awaits the results of `workflow` (workflow_schema.h).
 const Method& ResultOf(const Interface& interface, const Method& workflow) {
-  return *std::ranges::find(interface.methods,
-                            ResultInterfaceOf(workflow.interface_id, workflow.ordinal),
-                            &Method::interface_id);
+  const uint64_t id = workflow.role == Role::kStartAgain
+                          ? workflow.interface_id
+                          : ResultInterfaceOf(workflow.interface_id, workflow.ordinal);
+  return *std::ranges::find(interface.methods, id, &Method::interface_id);
 }
 
 std::string TaskOfWorkflow(const Interface& interface, const Method& workflow) {
@@ -79,11 +80,12 @@ std::string WorkflowMembersText(const Interface& interface) {
 
 // Only the first function in `text` changes. A variant such as CollectWith() does not know the id.
 std::string ReturningStarted(const Interface& interface, const Method& method, std::string text) {
-  if (method.role != Role::kWorkflow) return text;
+  if (method.role != Role::kWorkflow && method.role != Role::kStartAgain) return text;
   const Method& result = ResultOf(interface, method);
   ReplaceFirst(text, "::troupe::Task<void>", "::troupe::Started<" + ActorResult(result) + ">");
   ReplaceFirst(text, "call_.Send();",
-               "{call_.Send(), *this, id, " + Hex(result.interface_id) +
+               "{call_.Send(::troupe::workflows::ReadStart), *this, id, " +
+                   Hex(result.interface_id) +
                    ",\n      [](const ::troupe::AnyRef& ref_, ::std::string_view id_) {\n"
                    "        return " +
                    interface.type + "::Ref(ref_)." + result.name + "(id_);\n      }};");
@@ -97,6 +99,8 @@ std::string WorkflowCaseText(const Method& method) {
       break;
     case Role::kWorkflow:
       return begin + "RunStart(self_, interface_, method_, call_);\n";
+    case Role::kStartAgain:
+      return begin + "RunStartAgain(self_, interface_, call_);\n";
     case Role::kResult:
       return begin + "RunResult(self_, interface_, call_);\n";
     case Role::kSignal:

@@ -58,9 +58,12 @@ Task<void> Compensate(Steps& steps, Undo undo, Effect effect) {
         kj::evalNow([&]() -> kj::Promise<void> { return undo.run(steps, undo.arguments, effect); });
     auto outcome = co_await Settled(attempt);
     if (outcome.ok()) co_return;
-    if (!repeats || failures + 1 == kUndoAttempts ||
-        EffectOfFailedCall(outcome.error()) != Effect::kNone)
-      Throw(outcome.error());
+    const Error& error = outcome.error();
+    if (!repeats || failures + 1 == kUndoAttempts || !MayCallAgain(error)) {
+      // The dead letter of a call waits for the fix of its bug, so the other compensations go on.
+      if (undo.kind == Undo::Kind::kCall && IsBug(error)) Throw(Failed(Words(error)));
+      Throw(error);
+    }
     auto pause = steps.Sleep(PauseOfUndo(failures), absl::InfinitePast());
     const std::string nothing = co_await pause;
   }

@@ -12,6 +12,10 @@ namespace {
 // the actor's tree and the shard's index.
 constexpr int64_t kAttemptLeaseNanoseconds = 2'000'000'000;
 
+// A service that fails now and then rarely does so three times in a row.
+constexpr uint32_t kFailuresWorthShowing = 3;
+constexpr absl::Duration kAttemptTakes = absl::Minutes(5);  // Few timeouts are longer.
+
 Attempted GivenUp(bool may_have_begun) {
   return {.effect = may_have_begun ? Effect::kUnknown : Effect::kNone,
           .error = std::make_shared<Error>(Failed(
@@ -110,7 +114,10 @@ void Effects::Store(Owner& owner, Histories& histories) {
     if (entry.given_up && entry.ended->retry_after) entry.ended = GivenUp(true);
     const std::optional<int64_t> next = NextAttempt(owner, entry);
     Attempted ended = *std::exchange(entry.ended, std::nullopt);
+    if (ended.effect == Effect::kNone) entry.may_have_begun = false;
     if (!next) {
+      if (entry.step.failures >= kFailuresWorthShowing)
+        owner.NoteFailing(id_, number, entry.step, absl::InfinitePast());
       histories.Add(id_, record,
                     ended.error ? Input::Error(number, *ended.error, ended.effect)
                                 : Input::Value(number, std::move(ended.value), ended.effect),
@@ -122,6 +129,8 @@ void Effects::Store(Owner& owner, Histories& histories) {
     step.value = EncodeError(*ended.error);
     if (++step.failures >= 5)
       owner.Warn("an effect of a workflow keeps failing", id_, Describe(step));
+    if (step.failures >= kFailuresWorthShowing)
+      owner.NoteFailing(id_, number, step, absl::FromUnixNanos(*next) + kAttemptTakes);
     histories.Write(id_, number, step);
     record.due = absl::ToUnixNanos(owner.Now());  // A turn finds out what it waits for now.
     histories.Write(id_, record);

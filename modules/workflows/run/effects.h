@@ -23,6 +23,9 @@ class Effects {
     virtual kj::Promise<void> StepsAreSafe() = 0;          // No failover forgets the steps so far.
     virtual void OnAttemptEnd(const std::string& id) = 0;  // Call Store() between turns.
     virtual void Warn(const char* what, const std::string& id, const std::string& why) = 0;
+    // Shows an effect as one that keeps failing, until that time. A past time withdraws this.
+    virtual void NoteFailing(const std::string& id, uint32_t number, const Step& step,
+                             absl::Time until) = 0;
 
    protected:
     ~Owner() = default;
@@ -33,8 +36,8 @@ class Effects {
     std::string key;  // For idempotency.
     RetryPolicy policy;
     Attempt attempt;
-    // False only if this object knows that no attempt has left. Attempts are not recorded, so that
-    // is never known for a step that a replay finds.
+    // False only if this object knows that each attempt so far was refused, or that none has left.
+    // Attempts are not recorded, so that is never known for a step that a replay finds.
     bool may_have_begun = true;
   };
 

@@ -4,9 +4,10 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/runtime/fail.h"
-#include "troupe/runtime/program_build.h"
+#include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/compensate.h"
+#include "troupe/workflows/run/start_again.h"
 
 namespace troupe::workflows {
 namespace {
@@ -22,6 +23,8 @@ constexpr absl::Duration kCallOverdue = absl::Minutes(1);
 
 // Ends code that is thrown away. It is no error, so that the code does not catch it.
 struct Unwinding {};
+// An entry among the errors of a section's tasks. Those before it may be of a race's losers.
+struct EndOfRace {};
 
 std::string Quoted(const char* word, std::string_view name) {
   return absl::StrCat(word, " \"", std::string(name), "\"");
@@ -51,17 +54,17 @@ Log SilentLog() {
   return Log(silence, "");
 }
 
-// Returns the error that those get who await the workflow. For them it is final, and it is neither
-// their own cancellation, nor a sign that they should go on waiting, or that an effect stays.
-kj::Exception ErrorForWaiters(const kj::Exception& error, Status status) {
-  if (status == Status::CANCELLED) return Failed(Words(error), kWorkflowCancelled);
-  const bool fits = error.getType() == kj::Exception::Type::FAILED &&
-                    ErrorCodeOf(error) != kWorkflowRunning && !IsCancelled(error) &&
-                    EffectOfFailedCall(error) == Effect::kNone;
-  return fits ? kj::cp(error) : Failed(Words(error));
-}
-
 }  // namespace
+
+std::string NoteOfCall(const std::string& id, const Record& record, uint32_t step,
+                       CallNote::Purpose purpose) {
+  const CallNote note{.run = record.run,
+                      .generation = record.generation,
+                      .step = step,
+                      .purpose = purpose,
+                      .id_bytes = static_cast<uint32_t>(id.size())};
+  return std::string(BytesOfNote(note)) + id;
+}
 
 Execution::Execution(Owner& owner, Histories& histories, std::string id, Lessons lessons)
     : owner_(owner), histories_(histories), id_(std::move(id)), lessons_(std::move(lessons)) {}
@@ -82,12 +85,14 @@ bool Execution::Matches(const Record& stored) const {
 Task<void> Execution::Run(ActorBase& object, Goal goal) {
   object_ = &object;
   has_changes_ = false;
+  repeats_.clear();
   owner_.SetMetadata(metadata_);
   try {
     if (goal == Goal::kAdvance) histories_.RequireRoom();
+    if (heard_ == 0 && !lessons_.repeats.empty()) VoidBugs();
     for (uint32_t fresh = 0; FindInput(goal, fresh); fresh += heard_ > record_.heard) {
       Input input = histories_.ReadInput(id_, heard_++);
-      if (record_.forced && in_function() && !replays()) Abandon(Cancelled());
+      if (is_told_to_stop() && !replays()) Abandon(Cancelled());
       for (bool has_heard = false; !has_heard && !stopped_ && phase_ != Phase::kEnded;) {
         has_heard = !EndWaitBefore(input);
         if (has_heard) Hear(std::move(input));
@@ -115,6 +120,22 @@ Task<void> Execution::Run(ActorBase& object, Goal goal) {
     code_ = {};
   }
   object_ = nullptr;
+}
+
+// Takes back the outcomes of the steps that are made again. If the history depends on one of them,
+// the replay differs, and this is undone with the turn.
+void Execution::VoidBugs() {
+  record_ = histories_.Find(id_).value();
+  if (record_.forced || !record_.stall) return;
+  for (const auto& [step, input] : lessons_.repeats) {
+    // An earlier turn with the same lessons may have repeated it already.
+    if (histories_.ReadInput(id_, input).kind == Input::Kind::kVoid) continue;
+    repeats_.emplace(step, input);
+    record_.stall->repeat_at = kNever;
+    record_.stall->repeated.push_back(step);
+    histories_.MakeVoid(id_, record_, input);
+    has_changes_ = true;
+  }
 }
 
 // Returns true if there is another input that this turn should hear.
@@ -157,6 +178,7 @@ void Execution::Hear(Input input) {
     case Input::Kind::kStart:
       owner_.SetMetadata(metadata_ = DecodeEntries(input.name));
       markers_ = Markers(record_.markers, lessons_.guess);
+      if (record_.generation > 0) InheritChildren();
       if (phase_ == Phase::kRuns) BeginFunction(input.value);
       return;
     case Input::Kind::kValue:
@@ -171,14 +193,18 @@ void Execution::Hear(Input input) {
       if (in_function() && phase_ != Phase::kSkips) Interrupt();
       return;
     case Input::Kind::kTime:
+    case Input::Kind::kVoid:
+    case Input::Kind::kChild:
       return;
     case Input::Kind::kGiveUp:
+      if (record_.forced && in_function() && !replays()) Abandon(Cancelled());
       return GiveUpOldCalls(input.at);
   }
 }
 
 void Execution::HearOutcome(Input input) {
   const uint32_t number = input.step;
+  if (number >= kFirstInheritedStep) return HearOfInheritedChild(number - kFirstInheritedStep);
   effect_of_.resize(steps_, Effect::kUnknown);
   if (number < steps_ && effect_of_[number] == Effect::kUnknown) effect_of_[number] = input.effect;
   const auto found = open_.find(number);
@@ -193,6 +219,7 @@ void Execution::HearOutcome(Input input) {
 
   if (has_failed) {
     const kj::Exception error = DecodeError(input.value);
+    if (IsBug(error)) bugs_.Add(number, found->second.step, heard_ - 1, error);
     // An effect or a child that has ended because of this workflow's cancellation passes it on.
     const bool cancels = cancelled_ && in_function() && kind != Kind::CALL &&
                          ErrorCodeOf(error) == kWorkflowCancelled;
@@ -224,7 +251,24 @@ bool Execution::HearOfChild(Child& child, Step::Kind kind, const Input& outcome)
     }
   }
   child.starts.erase(outcome.step);
-  return kind == Kind::CANCEL_CHILD || child.starts.empty();
+  return kind == Kind::CANCEL_CHILD || (child.starts.empty() && !child.inherited);
+}
+
+// The function must have its children from the start, because it may fail at once.
+void Execution::InheritChildren() {
+  for (uint32_t number = 1; number < record_.inputs; ++number) {
+    const Input input = histories_.ReadInput(id_, number);
+    if (input.kind != Input::Kind::kChild) return;
+    children_[input.value].inherited = true;
+  }
+}
+
+// The child has ended. If a step of this generation concerns it, that step will hear so, too.
+void Execution::HearOfInheritedChild(uint32_t input) {
+  const auto child = children_.find(histories_.ReadInput(id_, input).value);
+  if (child == children_.end()) return;
+  child->second.inherited = false;
+  if (child->second.starts.empty() && child->second.awaits.empty()) children_.erase(child);
 }
 
 // Returns when a workflow that was told to compensate no longer waits for its oldest call.
@@ -307,7 +351,11 @@ void Execution::MarkWait(uint32_t number, Step step, Step::Outcome outcome, uint
 }
 
 void Execution::OnSeen(uint32_t number, const kj::Maybe<kj::Exception>& error) {
-  KJ_IF_MAYBE (e, error) refusals_ += IsCancelled(*e);
+  KJ_IF_MAYBE (e, error) {
+    refusals_ += IsCancelled(*e);
+    has_got_cancelled_ |= cancelled_ && IsCancelled(*e);
+    bugs_.OnSeen(number, steps_);
+  }
   unseen_errors_.erase(number);
   if (auto handed = handed_.extract(number)) {
     bytes_ += handed.mapped().message.size();
@@ -365,8 +413,7 @@ bool Execution::Proceed(bool has_heard_input) {
     if (phase_ == Phase::kRuns && returned_) {
       OnReturned();
     } else if (phase_ == Phase::kDrains && !error_ && !unseen_errors_.empty()) {
-      error_.emplace(kj::cp(unseen_errors_.begin()->second));
-      Interrupt();
+      FailSection(kj::cp(unseen_errors_.begin()->second));
     } else if (phase_ == Phase::kDrains && busy_ == 0) {
       EndSection();
     } else if (phase_ == Phase::kBetween && busy_ == 0) {
@@ -400,7 +447,7 @@ void Execution::BeginCompensation() {
     Noted noted = std::move(noted_.extract(std::prev(noted_.end())).mapped());
     const Effect effect = EffectUndoneBy(noted);
     if (effect == Effect::kNone) continue;
-    compensation_ = noted.undo.name;
+    compensation_ = {.undo = noted.undo, .effect = effect, .first_step = steps_};
     unseen_errors_.clear();
     // Of a compensation that has ended, a replay needs only the outcome.
     phase_ = sections_ < record_.sections ? Phase::kSkips : Phase::kRuns;
@@ -417,7 +464,8 @@ Effect Execution::EffectUndoneBy(const Noted& noted) const {
 }
 
 void Execution::BeginCode(kj::FunctionParam<Task<void>()> code) {
-  kj::Promise<void> running = RunAs(UserCode::Current(), code);
+  tasks_ = TaskGroup::Begin();
+  kj::Promise<void> running = tasks_.Run([&] { return RunAs(UserCode::Current(), code); });
   returned_ = IsReadyNow(running);
   if (returned_) return;
   code_ = Continuation(kj::mv(running), [this](kj::Maybe<kj::Exception>&& error) {
@@ -433,7 +481,34 @@ void Execution::OnReturned() {
   if (in_function() && !error_ && refusals_ > 0) error_.emplace(Cancelled());
   if (in_function() && !error_ && results_.size() > kWorkflowValueBytesMax)
     error_.emplace(TooLarge("its results", results_.size()));
-  if (error_) Interrupt();
+  std::optional<kj::Exception> error = error_ ? std::move(error_) : FindUnawaitedTask();
+  error_.reset();
+  if (error) FailSection(*std::move(error));
+}
+
+// A function of the workflow may have got the error of a step, and passed it on to nobody (W3).
+std::optional<kj::Exception> Execution::FindUnawaitedTask() const {
+  std::optional<kj::Exception> first;
+  for (const TaskGroup::Unawaited& task : tasks_.Close()) {
+    if (task.source.type() == typeid(EndOfRace)) {
+      first.reset();
+    } else if (!first) {
+      first.emplace(WithPrefix("nobody has awaited the task, which has failed: ", task.error));
+    }
+  }
+  return first;
+}
+
+// A bug decides nothing, unless the history or an operator has ended the section already (W13).
+void Execution::FailSection(kj::Exception error) {
+  if (!IsBug(error)) {
+    error_.emplace(kj::mv(error));
+    return Interrupt();
+  }
+  if (replays() && TryNextGuess()) return;
+  if (may_abandon()) return Abandon(kj::mv(error));
+  to_repeat_ = bugs_.ToRepeat(error, record_.steps);
+  Abort(bugs_.Explain(error));
 }
 
 // Ends all that is open as soon as that is safe, because the section is cancelled or has failed.
@@ -478,15 +553,16 @@ bool Execution::Skip() {
   }
   if (replays()) return false;
   // The history has no end for this section, so an operator has asked for one.
-  if (in_function()) error_.emplace(Failed("an operator has told it to compensate"));
+  const bool is_cancelled = in_function() && !(error_ && IsBug(*error_));
+  if (is_cancelled) error_.emplace(Failed("an operator has told it to compensate"));
   Step end = EndStep();
-  if (in_function()) end.link = static_cast<uint32_t>(Status::CANCELLED);
+  if (is_cancelled) end.link = static_cast<uint32_t>(Status::CANCELLED);
   CloseSection(Append(std::move(end)));
   return true;
 }
 
 Step Execution::EndStep() const {
-  Step end{{Kind::END}, in_function() ? "end of the function" : "end of the " + compensation_};
+  Step end{{Kind::END}, "end of the " + (in_function() ? "function" : compensation_.undo.name)};
   if (!error_) return end;
   end.failures = 1;
   end.value = EncodeError(*error_);
@@ -500,12 +576,16 @@ void Execution::CloseSection(const Taken& end) {
   if (in_function()) {
     failure_.emplace(DecodeError(end.step.value));
     status_ = static_cast<Status>(end.step.link);
-    if (end.is_new && status_ == Status::FAILED)
-      owner_.OnError(id_, record_, std::nullopt, *error_);
+    if (end.is_new && status_ == Status::FAILED) owner_.OnError(id_, record_, *error_);
   } else if (has_failed) {
+    const std::string why = Words(DecodeError(end.step.value));
     if (failed_compensations_++ == 0)
-      first_failed_compensation_ = compensation_ + ": " + Words(DecodeError(end.step.value));
-    if (end.is_new) owner_.OnError(id_, record_, compensation_, *error_);
+      first_failed_compensation_ = compensation_.undo.name + ": " + why;
+    if (end.is_new) {
+      compensation_.end_step = end.number;
+      given_up_.emplace_back(compensation_, why);
+      owner_.OnError(id_, record_, *error_);
+    }
   }
   ++sections_;
   section_began_ = steps_;
@@ -544,12 +624,17 @@ void Execution::Reprove(std::string_view mistake) {
   may_abandon() ? Abandon(Failed(mistake)) : Abort(Failed(mistake));
 }
 
+// Returns true if the replay may differ only because it has guessed a wrong answer of Patched().
+bool Execution::TryNextGuess() {
+  next_guess_ = markers_.OnDivergence(steps_);
+  if (next_guess_) Abort(Overloaded("it is replayed with other answers of Patched()"));
+  return next_guess_.has_value();
+}
+
 void Execution::Diverge(const std::string& instead) {
   const std::string before =
       steps_ < record_.steps ? histories_.ReadStep(id_, steps_).name : "nothing yet";
-  if (stopped_) return;
-  next_guess_ = markers_.OnDivergence(steps_);
-  if (next_guess_) return Abort(Overloaded("it is replayed with other answers of Patched()"));
+  if (stopped_ || TryNextGuess()) return;
   Reprove(absl::StrCat(
       "its code differs from its history: step ", steps_, " was ", before, ", and is now ",
       before == instead ? "that with other arguments or at another moment" : instead,
@@ -642,7 +727,7 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
     Diverge(step.name.substr(0, kWorkflowNameBytesMax));
     return std::nullopt;
   }
-  if (record_.forced && in_function()) {
+  if (is_told_to_stop()) {
     Abandon(Cancelled());
     return std::nullopt;
   }
@@ -680,8 +765,7 @@ void Execution::Register(const Taken& taken) {
       return;
     case Kind::NOTE: {
       bytes_ += step.value.size();
-      const auto kind = static_cast<Undo::Kind>(step.value.at(0));
-      noted_.emplace(number, Noted{{kind, step.name, "", step.value.substr(1)}, step.link});
+      noted_.emplace(number, Noted{UndoOfNote(step), step.link});
       return;
     }
     case Kind::WITHDRAW:
@@ -699,8 +783,10 @@ void Execution::Register(const Taken& taken) {
       if (!step.value.empty()) children_[step.value].starts.insert(number);
       break;
     case Kind::RESULT:
-      if (const auto child = children_.find(step.value); child != children_.end())
-        child->second.awaits.emplace_back(*child->second.starts.rbegin(), number);
+      if (const auto child = children_.find(step.value); child != children_.end()) {
+        const std::set<uint32_t>& starts = child->second.starts;
+        child->second.awaits.emplace_back(starts.empty() ? kNoStep : *starts.rbegin(), number);
+      }
       break;
     case Kind::CANCEL_CHILD:
       if (const auto child = children_.find(step.value); child != children_.end())
@@ -717,17 +803,31 @@ void Execution::Register(const Taken& taken) {
   open_.emplace(number, Open{.step = step, .forgiven = step.kind == Kind::CANCEL_CHILD});
 }
 
+// Code that has caught its cancellation must change nothing more. But a step that the history has
+// already is replayed.
+void Execution::RefuseIfCancelled(const Step& step) {
+  if (!has_got_cancelled_ || !in_function() || !runs_own_code()) return;
+  if (steps_ < record_.steps) {
+    const Step known = histories_.ReadStep(id_, steps_);
+    if (known.kind == step.kind && known.checksum == step.checksum) return;
+  }
+  throw Cancelled();
+}
+
 std::string Execution::RunStep(std::string_view name, std::string_view tag,
                                kj::FunctionParam<std::string(ActorBase&)> work) {
   const bool alone = !has_changes_;
-  auto taken = Take(
-      {{.kind = Kind::STEP, .checksum = Checksum(Checksum(0, name), tag)}, Quoted("step", name)});
+  Step wanted{{.kind = Kind::STEP, .checksum = Checksum(Checksum(0, name), tag)},
+              Quoted("step", name)};
+  RefuseIfCancelled(wanted);
+  auto taken = Take(std::move(wanted));
   if (!taken) throw Unwinding();
   Step& step = taken->step;
   if (step.failures > 0) Throw(WithClass(DecodeError(step.value)));
   if (taken->is_new) {
     runs_step_ = true;
     const auto failure = kj::runCatchingExceptions([&] {
+      const TaskGroup::Scope no_group{TaskGroup()};  // A replay would not have the step's tasks.
       step.value = work(*object_);
       if (step.value.size() > kWorkflowValueBytesMax)
         Throw(TooLarge("the result of " + step.name, step.value.size()));
@@ -735,6 +835,7 @@ std::string Execution::RunStep(std::string_view name, std::string_view tag,
     runs_step_ = false;
     // The code must not see the error before the turn is undone, and the error is recorded (W2).
     KJ_IF_MAYBE (error, failure) {
+      if (IsBug(*error) && !record_.forced) Abort(StepBugs().Explain(*error));
       step.failures = 1;
       step.value = EncodeError(*error);
       if (!stopped_ && !IsPassing(failure)) thrown_ = {taken->number, step, alone};
@@ -801,10 +902,8 @@ kj::Promise<std::string> Execution::Perform(std::string name, std::string_view w
                                             RetryPolicy policy, Attempt attempt) {
   Step step{{.kind = Kind::EFFECT, .checksum = Checksum(0, what), .due = 0}, std::move(name)};
   return Await(std::move(step), [&](const Taken& taken) {
-    std::string key = absl::StrCat(record_.run.ToString(), "-", record_.generation, "-",
-                                   taken.number, "-", absl::Hex(taken.step.checksum));
-    effects_.Add(taken.number,
-                 {taken.step, std::move(key), policy, std::move(attempt), !taken.is_new});
+    effects_.Add(taken.number, {taken.step, KeyOfEffect(record_, taken.number, taken.step), policy,
+                                std::move(attempt), !taken.is_new});
   });
 }
 
@@ -819,9 +918,7 @@ std::string Execution::NameOfCall(const ActorId& target, uint64_t interface_id,
 kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_id,
                                      uint16_t method_id, const Payload& params,
                                      const CallMetadata& metadata) {
-  const auto to_payload = [](std::string&& results) {
-    return results.empty() ? EmptyResults() : Payload::Own(CopyWords(std::string_view(results)));
-  };
+  const auto to_payload = [](std::string&& results) { return PayloadOf(results); };
   // A client may have chosen the target. If Tell() refused it, the workflow would be stuck for
   // ever.
   if (target.type == 0 || IsObserverKey(target.key) || IsChildKey(target.key) ||
@@ -835,14 +932,14 @@ kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_i
   Step step{
       {.kind = Kind::CALL, .checksum = ChecksumOfCall(target, interface_id, method_id, arguments)},
       NameOfCall(target, interface_id, method_id)};
-  const bool awaits_result = IsResultInterface(interface_id);
+  const bool awaits_result = AwaitsResult(interface_id, method_id);
   if (awaits_result) {
     step.kind = Kind::RESULT;
     step.value = OtherWorkflow{target, interface_id, IdIn(arguments)}.Encode();
   }
   auto send = [&](const Taken& taken) {
     open_.at(taken.number).callee = target;
-    if (!taken.is_new) return;
+    if (!taken.is_new && !repeats_.contains(taken.number)) return;
     Send(taken.number, awaits_result ? CallNote::Purpose::kResult : CallNote::Purpose::kCall,
          target, interface_id, method_id, params, metadata);
   };
@@ -852,13 +949,8 @@ kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_i
 void Execution::Send(uint32_t number, CallNote::Purpose purpose, const ActorId& target,
                      uint64_t interface_id, uint16_t method_id, const Payload& params,
                      const CallMetadata& metadata) {
-  const CallNote note{.run = record_.run,
-                      .generation = record_.generation,
-                      .step = number,
-                      .purpose = purpose,
-                      .id_bytes = static_cast<uint32_t>(id_.size())};
   owner_.Tell(target, interface_id, method_id, params, metadata,
-              std::string(BytesOfNote(note)) + id_);
+              NoteOfCall(id_, record_, number, purpose));
 }
 
 // The call follows the one that has started the child, and is answered when the child has ended.
@@ -871,21 +963,26 @@ void Execution::CancelChild(const std::string& child) {
             child});
   if (!taken) return;
   Register(*taken);
-  if (!taken->is_new) return;
-  Send(taken->number, CallNote::Purpose::kCancelChild, other.actor, other.result_interface, 0,
-       ParamsForResult(other.id), {});
+  if (taken->is_new) AskChild(child, taken->number, CallNote::Purpose::kCancelChild);
+}
+
+void Execution::AskChild(const std::string& child, uint32_t step, CallNote::Purpose purpose) {
+  const OtherWorkflow other = OtherWorkflow::Decode(child);
+  Send(step, purpose, other.actor, other.result_interface, kResultMethod, ParamsForResult(other.id),
+       {});
 }
 
 void Execution::DropLosers(kj::FunctionParam<void()> drop) {
   const bool before = std::exchange(drops_losers_, true);
   KJ_DEFER(drops_losers_ = before);
   drop();
+  if (tasks_.FirstUnawaited() != nullptr) (void)tasks_.Add(Failed("a race has ended"), EndOfRace());
 }
 
 kj::Promise<Payload> Execution::DescribeCall(const ActorId& target, uint64_t interface_id,
                                              uint16_t method_id, const Payload& params,
                                              const CallMetadata& metadata) {
-  if (IsResultInterface(interface_id)) return kj::NEVER_DONE;  // Note() refuses it.
+  if (AwaitsResult(interface_id, method_id)) return kj::NEVER_DONE;  // Note() refuses it.
   const CompensatingCall call(target, interface_id, method_id, EncodeEntries(metadata),
                               params.bytes());
   auto* const node =
@@ -919,7 +1016,13 @@ void Execution::Note(Undo* undo, kj::_::PromiseNode* step) {
                            static_cast<char>(kind) + undo->arguments});
   if (!taken) return;
   Register(*taken);
-  noted_.at(taken->number).undo.run = undo->run;
+  Undo& noted = noted_.at(taken->number).undo;
+  noted.run = undo->run;
+  if (noted.kind == Undo::Kind::kRequest && noted.arguments != undo->arguments) {
+    RecordedRequest request = RecordedRequest::Decode(noted.arguments);
+    request.TakeAccessFrom(RecordedRequest::Decode(undo->arguments));
+    noted.arguments = request.Encode();
+  }
   undo->noted.push_back(taken->number);
 }
 
@@ -942,109 +1045,6 @@ void Execution::NameSuccessor(uint64_t interface_id, uint16_t method_id, const P
   if (params.bytes().size() > kWorkflowValueBytesMax)
     Throw(TooLarge("the parameters of its successor", params.bytes().size()));
   successor_.emplace(params.bytes());
-}
-
-// ---- Storing
-
-void Execution::Store() {
-  static const uint64_t build = ProgramBuild();
-  if (record_.build == 0) record_.build = build;
-  record_.markers = markers_.Encode();
-  const bool has_ended = phase_ == Phase::kEnded;
-  // The history of a workflow that has completed is only needed to find its unread signals.
-  if (!has_ended || failure_ || record_.signals > 0) StoreSteps();
-  if (stopped_) return histories_.Write(id_, record_);  // It stays due.
-  record_.heard = heard_;
-  record_.failures = 0;
-  record_.failed_compensations = failed_compensations_;
-  record_.listens.clear();
-  record_.only_signals = false;
-  record_.detail = failure_ ? Words(*failure_) : "";
-  if (failed_compensations_ > 0)
-    record_.detail += "; it has given up the " + first_failed_compensation_;
-  if (!has_ended) return StoreWaiting();
-  if (!successor_ || failure_) return StoreEnd();
-  if (!record_.cancelled) return StoreSuccessor();
-  // The cancellation has come between two generations, so nothing is left to compensate.
-  record_.detail = Words(failure_.emplace(Cancelled()));
-  status_ = Status::CANCELLED;
-  StoreSteps();
-  StoreEnd();
-}
-
-void Execution::StoreSteps() {
-  for (const auto& [number, step] : std::exchange(changed_, {}))
-    histories_.Write(id_, number, step);
-  record_.steps = std::max(record_.steps, steps_);
-  record_.sections = std::max(record_.sections, sections_);
-  record_.bytes += std::exchange(new_bytes_, 0);
-}
-
-void Execution::StoreWaiting() {
-  const int64_t now = Now();
-  record_.status = Status::RUNNING;
-  record_.due = std::min(timers_.empty() ? kNever : timers_.begin()->first, effects_.NextDue(now));
-  record_.due = std::min(record_.due, heard_ < record_.inputs ? now : TimeToGiveUp());
-  record_.closed = !in_function() || (phase_ != Phase::kRuns && (error_ || !successor_));
-  size_t receiving = 0;
-  for (const auto& [type, steps] : receivers_) {
-    receiving += steps.size();
-    if (!in_function()) record_.listens.push_back(type);
-  }
-  record_.only_signals = timers_.empty() && receiving == open_.size();
-
-  std::string& detail = record_.detail;
-  if (!in_function()) detail += "; compensates, and ";
-  if (in_function() && (cancelled_ || error_))
-    detail = (error_ ? Words(*error_) : "it is being cancelled") + ", and ";
-  if (!open_.empty()) {
-    const auto& [number, open] = *open_.begin();
-    absl::StrAppend(&detail, "waits for ",
-                    Describe(open.step.kind == Kind::EFFECT ? effects_.StepOf(number) : open.step));
-  }
-  if (open_.size() > 1) absl::StrAppend(&detail, " and ", open_.size() - 1, " more");
-  if (in_function() &&
-      (steps_ >= kWorkflowStepsMax / 4 * 3 || record_.bytes >= kWorkflowBytesMax / 4 * 3)) {
-    const std::string full = absl::StrCat(steps_, " of ", kWorkflowStepsMax, " steps and ",
-                                          record_.bytes, " of ", kWorkflowBytesMax, " bytes");
-    absl::StrAppend(&detail, "; its history is nearly full, with ", full);
-    if (!std::exchange(record_.warned, true))
-      owner_.Warn("the history of a workflow is nearly full", id_, full);
-  }
-  histories_.Write(id_, record_);
-}
-
-void Execution::StoreEnd() {
-  record_.status = failed_compensations_ > 0 ? Status::FAILED : status_;
-  Input outcome = Input::Value(0, std::move(results_));
-  if (failure_) {
-    // Its compensations have undone the workflow, unless one has failed.
-    outcome = Input::ErrorOfCall(0, failed_compensations_ == 0
-                                        ? ErrorForWaiters(*failure_, status_)
-                                        : Failed(record_.detail, ErrorCode::kFailedAfterEffect));
-  }
-  owner_.End(id_, record_, outcome);
-}
-
-// The successor takes the place of this generation within one turn, so no signal falls between.
-void Execution::StoreSuccessor() {
-  std::vector<Input> inputs = {{{Input::Kind::kStart}, *successor_, EncodeEntries(metadata_)}};
-  for (const uint32_t number : histories_.UnreadSignals(id_, record_))
-    inputs.push_back(histories_.ReadInput(id_, number));
-  histories_.EraseHistory(id_, record_);
-  Record next{{.run = record_.run,
-               .parent = record_.parent,
-               .interface_id = record_.interface_id,
-               .checksum = record_.checksum,
-               .started = record_.started,
-               .generation = record_.generation + 1,
-               .method_id = record_.method_id,
-               .waiters = record_.waiters}};
-  for (Input& input : inputs) {
-    const bool is_start = input.kind == Input::Kind::kStart;
-    const absl::Time arrived = is_start ? owner_.Now() : absl::FromUnixNanos(input.at);
-    histories_.Add(id_, next, std::move(input), arrived);
-  }
 }
 
 }  // namespace troupe::workflows

@@ -20,9 +20,12 @@
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/type_table.h"
 #include "troupe/runtime/deferred.h"
+#include "troupe/runtime/task_group.h"
+#include "troupe/workflows/run/bugs.h"
 #include "troupe/workflows/run/effects.h"
 #include "troupe/workflows/run/history.h"
 #include "troupe/workflows/run/markers.h"
+#include "troupe/workflows/run/remains.h"
 #include "troupe/workflows/run/step_node.h"
 
 namespace troupe::workflows {
@@ -41,6 +44,8 @@ struct CallNote {
   Purpose purpose = Purpose::kCall;
   uint32_t id_bytes = 0;
 };
+std::string NoteOfCall(const std::string& id, const Record& record, uint32_t step,
+                       CallNote::Purpose purpose);
 
 class Execution final : private Steps, private StepNode::Listener {
  public:
@@ -61,10 +66,12 @@ class Execution final : private Steps, private StepNode::Listener {
     virtual void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                       const Payload& params, const CallMetadata& metadata,
                       std::string_view note) = 0;
-    // The function has failed, or the compensation of this name was given up.
+    // The function has failed, or a compensation was given up.
     virtual void OnError(const std::string& id, const Record& record,
-                         const std::optional<std::string>& compensation,
                          const kj::Exception& error) = 0;
+    // All steps of the workflow are in its history by now.
+    virtual void KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
+                                std::string error) = 0;
     // Writes the record of a workflow that has ended with these results or this error.
     virtual void End(const std::string& id, Record& record, const Input& outcome) = 0;
     virtual void Warn(const char* what, const std::string& id, const std::string& why) = 0;
@@ -78,6 +85,7 @@ class Execution final : private Steps, private StepNode::Listener {
     uint32_t alone =
         kNoStep;  // This step has thrown, so it runs only as a turn's first change (W2).
     MarkerGuess guess = {};
+    Repeats repeats = {};
   };
   Execution(Owner& owner, Histories& histories, std::string id, Lessons lessons);
   ~Execution() noexcept;
@@ -92,6 +100,9 @@ class Execution final : private Steps, private StepNode::Listener {
   const std::optional<kj::Exception>& abort() const { return abort_; }
   // Set if the reason may be a wrong answer of Patched(). Replay it again with this guess.
   const std::optional<MarkerGuess>& next_guess() const { return next_guess_; }
+  // If the reason is a bug that the code has not caught: the steps that a retry may make again.
+  const Repeats& to_repeat() const { return to_repeat_; }
+  bool has_repeated() const { return !repeats_.empty(); }  // In the running turn.
   const Lessons& lessons() const { return lessons_; }
   const Markers& markers() const { return markers_; }
   struct Thrown {
@@ -141,6 +152,7 @@ class Execution final : private Steps, private StepNode::Listener {
     // The steps that await its result, each after the last start before it.
     std::vector<std::pair<uint32_t, uint32_t>> awaits = {};
     bool cancelled = false;
+    bool inherited = false;  // An earlier generation has started it, and its end is not known.
   };
   struct Noted {
     Undo undo;
@@ -154,6 +166,9 @@ class Execution final : private Steps, private StepNode::Listener {
   void Hear(Input input);
   void HearOutcome(Input input);
   bool HearOfChild(Child& child, Step::Kind kind, const Input& outcome);
+  void InheritChildren();
+  void HearOfInheritedChild(uint32_t input);
+  void VoidBugs();
   int64_t TimeToGiveUp() const;
   void GiveUpOldCalls(int64_t now);
   void MatchSignals(uint64_t type);
@@ -173,6 +188,8 @@ class Execution final : private Steps, private StepNode::Listener {
   Effect EffectUndoneBy(const Noted& noted) const;
   void BeginCode(kj::FunctionParam<Task<void>()> code);
   void OnReturned();
+  std::optional<kj::Exception> FindUnawaitedTask() const;
+  void FailSection(kj::Exception error);
   void Interrupt();
   void EndSection();
   bool Skip();
@@ -183,7 +200,11 @@ class Execution final : private Steps, private StepNode::Listener {
   void Abandon(kj::Exception why);
   void Reprove(std::string_view mistake);
   void Diverge(const std::string& instead);
+  bool TryNextGuess();
   bool may_abandon() const;
+  // An operator has told it to compensate. If a bug has made it stuck, its function first runs up
+  // to that bug, because it may note further compensations on its way (W13).
+  bool is_told_to_stop() const { return record_.forced && !record_.stall && in_function(); }
 
   // ---- What the workflow does
   const std::string& id() const override { return id_; }
@@ -219,6 +240,7 @@ class Execution final : private Steps, private StepNode::Listener {
             uint64_t interface_id, uint16_t method_id, const Payload& params,
             const CallMetadata& metadata);
   void CancelChild(const std::string& child);
+  void RefuseIfCancelled(const Step& step);
   kj::Exception WithClass(kj::Exception error) const;
   std::optional<Taken> Take(Step step);
   Taken Append(Step step);
@@ -230,8 +252,11 @@ class Execution final : private Steps, private StepNode::Listener {
   void Store();
   void StoreSteps();
   void StoreWaiting();
+  std::string DescribeFailure() const;
+  std::string DescribeWaiting();
   void StoreEnd();
   void StoreSuccessor();
+  void AskChild(const std::string& child, uint32_t step, CallNote::Purpose purpose);
 
   bool replays() const { return heard_ <= record_.heard || steps_ < record_.steps; }
   bool runs_own_code() const { return object_ != nullptr && !runs_step_; }
@@ -267,6 +292,9 @@ class Execution final : private Steps, private StepNode::Listener {
   bool stopped_ = false;  // The code is thrown away where it is, and so is this object.
   std::optional<kj::Exception> abort_;
   std::optional<MarkerGuess> next_guess_;
+  Repeats repeats_;  // This turn makes them again when its replay comes by them.
+  Repeats to_repeat_;
+  std::vector<std::pair<Owed, std::string>> given_up_;  // Each with its error.
 
   // ---- Open steps. The maps after the first one are indexes, so that no input scans them all.
   std::map<uint32_t, Open> open_;
@@ -277,15 +305,17 @@ class Execution final : private Steps, private StepNode::Listener {
   std::map<uint32_t, Handed> handed_;
   std::set<uint32_t> skipped_signals_;  // Inputs to come, which a skipped step has read.
   std::map<uint32_t, kj::Exception> unseen_errors_;
+  StepBugs bugs_;
   std::map<std::string, Child> children_;  // Those that may still run, by OtherWorkflow::Encode().
   Effects effects_{id_};
 
   // ---- Cancellation and compensation
   bool cancelled_ = false;
-  uint32_t refusals_ = 0;          // How often the function has felt the cancellation.
-  std::vector<Effect> effect_of_;  // By step. kUnknown beyond its end.
+  uint32_t refusals_ = 0;           // How often the function has felt the cancellation.
+  bool has_got_cancelled_ = false;  // One of its waits has thrown Cancelled.
+  std::vector<Effect> effect_of_;   // By step. kUnknown beyond its end.
   std::map<uint32_t, Noted> noted_;
-  std::string compensation_;  // The name of the present one.
+  Owed compensation_ = {};  // The present one.
 
   // ---- Outcomes
   bool returned_ = false;               // The section's code has ended,
@@ -301,6 +331,7 @@ class Execution final : private Steps, private StepNode::Listener {
   Fulfiller<void> rests_;  // The code has done all that it can.
   Deferred when_loop_rests_{[this] { rests_.Fulfill(); }};
   std::optional<IncomingMessage> params_;
+  TaskGroup tasks_;  // Of the present section's code.
   Continuation code_;
 };
 

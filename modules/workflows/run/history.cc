@@ -67,9 +67,16 @@ std::optional<Record> FindRecord(PageTree& tree, const std::string& id) {
   const MapPosition found = tree.Find(KeyOf(id));
   if (!found) return std::nullopt;
   Record record;
-  if (const std::string rest = Unpack<RecordHead>(found, record, record.detail); !rest.empty()) {
+  const std::string rest = Unpack<RecordHead>(found, record, record.detail);
+  std::string_view in = rest;
+  if (!in.empty()) {
     std::tie(record.markers, record.listens) =
-        recorded::Decode<std::pair<std::string, std::vector<uint64_t>>>(rest);
+        recorded::Take<std::pair<std::string, std::vector<uint64_t>>>(in, {});
+  }
+  if (!in.empty()) {
+    Stall& stall = record.stall.emplace();
+    std::tie(stall.repeat_at, stall.repeated) =
+        recorded::Take<std::pair<int64_t, std::vector<uint32_t>>>(in, {});
   }
   return record;
 }
@@ -96,11 +103,11 @@ void IndexStatus(PageTree& tree, const std::string& id, Status status, int chang
 void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
   const std::optional<Record> before = FindRecord(tree, id);
   const auto detail = std::string_view(record.detail).substr(0, kFailureTextBytesMax);
-  const bool has_rest = !record.markers.empty() || !record.listens.empty();
-  tree.Put(KeyOf(id),
-           Pack<RecordHead>(
-               record, detail,
-               has_rest ? recorded::Encode(std::pair(record.markers, record.listens)) : ""));
+  std::string rest;
+  if (!record.markers.empty() || !record.listens.empty() || record.stall)
+    recorded::Put(std::pair(record.markers, record.listens), rest);
+  if (record.stall) recorded::Put(std::pair(record.stall->repeat_at, record.stall->repeated), rest);
+  tree.Put(KeyOf(id), Pack<RecordHead>(record, detail, rest));
   if (!before || before->status != record.status) {
     if (before) IndexStatus(tree, id, before->status, -1);
     IndexStatus(tree, id, record.status, 1);
@@ -140,6 +147,25 @@ Effect EffectOfFailedCall(const kj::Exception& error) {
       return Effect::kNone;
   }
 }
+
+bool MayCallAgain(const kj::Exception& error) {
+  return EffectOfFailedCall(error) == Effect::kNone && !IsAfterEffect(error);
+}
+
+Undo UndoOfNote(const Step& note) {
+  return {static_cast<Undo::Kind>(note.value.at(0)), note.name, "", note.value.substr(1)};
+}
+
+std::string KeyOfEffect(const Record& record, uint32_t number, const Step& effect) {
+  return absl::StrCat(record.run.ToString(), "-", record.generation, "-", number, "-",
+                      absl::Hex(effect.checksum));
+}
+
+Payload PayloadOf(std::string_view message) {
+  return message.empty() ? EmptyResults() : Payload::Own(CopyWords(message));
+}
+
+std::string Record::NameOfRun() const { return absl::StrCat(absl::Hex(run.hi, absl::kZeroPad16)); }
 
 Input Input::Value(uint32_t step, std::string value, Effect effect) {
   if (value.size() <= kWorkflowValueBytesMax)
@@ -343,6 +369,16 @@ void Histories::Add(const std::string& id, Record& record, Input input, absl::Ti
   record.due = std::min(record.due, input.at);
   OnTree([&](PageTree& tree) {
     tree.Put(KeyOfInput(id, record.inputs++), Pack<InputHead>(input, input.name, input.value));
+    PutRecordOf(tree, id, record);
+  });
+}
+
+void Histories::MakeVoid(const std::string& id, Record& record, uint32_t input) {
+  const Input before = ReadInput(id, input);
+  record.bytes -= before.value.size();
+  OnTree([&](PageTree& tree) {
+    tree.Put(KeyOfInput(id, input),
+             Pack(InputHead{.kind = Input::Kind::kVoid, .at = before.at}, "", ""));
     PutRecordOf(tree, id, record);
   });
 }

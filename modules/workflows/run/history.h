@@ -21,6 +21,9 @@ namespace troupe::workflows {
 using Status = schema::WorkflowInfo::Status;
 inline constexpr int64_t kNever = INT64_MAX;
 inline constexpr uint32_t kNoStep = UINT32_MAX;
+// No step awaits the end of an inherited child. So its outcome names this step, plus the number of
+// the input by which the workflow has got the child.
+inline constexpr uint32_t kFirstInheritedStep = 1u << 31;
 
 struct RecordHead {
   Id128 run;            // Random, so that a later workflow with this id has other keys and answers.
@@ -48,12 +51,21 @@ struct RecordHead {
   bool only_signals = false;  // See WorkflowInfo.
   uint16_t warned = false;    // The log has said that its history is nearly full.
 };
+// What the record keeps while a bug makes the workflow stuck (W13).
+struct Stall {
+  // When it may make the steps again whose bugs it has not caught. kNever once it has done so.
+  int64_t repeat_at = 0;
+  std::vector<uint32_t> repeated = {};  // The steps that it has made again since its last pause.
+};
 struct Record : RecordHead {
   std::string detail = {};
   std::string markers = {};            // The answers of Patched().
   std::vector<uint64_t> listens = {};  // The signals for which a compensation waits now.
+  std::optional<Stall> stall = std::nullopt;
 
   bool ended() const { return status >= Status::COMPLETED; }
+  bool ending() const { return !ended() && (closed || cancelled || forced); }
+  std::string NameOfRun() const;  // For callers. It shows only half of `run`, which is in keys.
 };
 
 struct InputHead {
@@ -65,6 +77,8 @@ struct InputHead {
     kCancel,
     kTime,    // It has only a time, at which waits have ended.
     kGiveUp,  // An operator no longer wants the workflow to wait for old calls.
+    kVoid,    // It was the bug of a step that has been made again.
+    kChild,   // The workflow has inherited this OtherWorkflow. These follow the start.
   };
   Kind kind = Kind::kStart;
   Effect effect = Effect::kUnknown;  // Of the step that has ended.
@@ -131,7 +145,11 @@ kj::Exception TooLarge(const std::string& what, size_t bytes, ErrorCode code = E
 std::string EncodeError(const kj::Exception& error);
 kj::Exception DecodeError(const std::string& bytes);
 Effect EffectOfFailedCall(const kj::Exception& error);
+bool MayCallAgain(const kj::Exception& error);  // True if the call has changed nothing at all.
 std::string Describe(const Step& step);
+Undo UndoOfNote(const Step& note);
+std::string KeyOfEffect(const Record& record, uint32_t number, const Step& effect);
+Payload PayloadOf(std::string_view message);  // Also takes the empty value of empty results.
 
 class Histories {
  public:
@@ -157,6 +175,7 @@ class Histories {
   void Write(const std::string& id, uint32_t number, const Step& step);
   // Appends an input that has arrived `now`, and writes `record`, which is then due.
   void Add(const std::string& id, Record& record, Input input, absl::Time now);
+  void MakeVoid(const std::string& id, Record& record, uint32_t input);  // Also writes `record`.
   void WriteOutcome(const std::string& id, const Input& outcome);
   // After these three, write or erase the record.
   void AddWaiter(const std::string& id, Record& record, const Waiter& waiter);

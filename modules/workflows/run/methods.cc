@@ -8,6 +8,7 @@
 #include "troupe/workflows/generated.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/compensate.h"
+#include "troupe/workflows/run/start_again.h"
 #include "troupe/workflows/run/timeline.h"
 #include "troupe/workflows/run/workflow_part.h"
 
@@ -23,8 +24,6 @@ WorkflowPart& PartToChange(ActorContext& context) {
   return part;
 }
 
-constexpr char kUnknownWorkflow[] = " was never started, or has ended long ago";
-
 [[noreturn]] void Refuse(WorkflowPart& part, const std::string& id, const std::string& why,
                          ErrorCode code = ErrorCode::kNone) {
   const std::string shown = absl::Utf8SafeCEscape(id.substr(0, kWorkflowNameBytesMax));
@@ -33,13 +32,13 @@ constexpr char kUnknownWorkflow[] = " was never started, or has ended long ago";
 
 Record Existing(WorkflowPart& part, const std::string& id) {
   auto record = part.histories.Find(id);
-  if (!record) Refuse(part, id, kUnknownWorkflow);
+  if (!record) Refuse(part, id, " was never started, or has ended long ago", kWorkflowUnknown);
   return *std::move(record);
 }
 
 Record UnderWay(WorkflowPart& part, const std::string& id) {
   Record record = Existing(part, id);
-  if (record.ended()) Refuse(part, id, " has ended already");
+  if (record.ended()) Refuse(part, id, " has ended already", kWorkflowEnded);
   return record;
 }
 
@@ -52,6 +51,7 @@ std::string BytesOf(capnp::AnyStruct::Reader params) {
 Dispatched Done() { return Answer(ReadyNow()); }
 
 void Terminate(WorkflowPart& part, const std::string& id, Record& record) {
+  part.LeaveRemains(id, record, "its workflow was terminated");
   record.status = Status::CANCELLED;
   record.detail = "terminated, without compensations; before that: " + record.detail;
   part.End(id, record, Input::ErrorOfCall(0, Failed(record.detail, ErrorCode::kEnded)));
@@ -69,25 +69,52 @@ void Cancel(ActorContext& context, Admin::CancelWorkflowParams::Reader params) {
 void ForceCompensation(ActorContext& context, const std::string& id) {
   WorkflowPart& part = PartToChange(context);
   Record record = UnderWay(part, id);
-  if (record.inputs >= 4 * kWorkflowStepsMax) Refuse(part, id, " has no room for more requests");
+  if (record.forced && record.inputs >= 4 * kWorkflowStepsMax)
+    Refuse(part, id, " has no room for more requests");
   record.forced = true;
   part.Add(id, record, {{Input::Kind::kGiveUp}});
 }
 
-}  // namespace
-
-Dispatched RunStart(ActorBase& actor, uint64_t interface_id, uint16_t method_id, AnyCall call) {
-  ActorContext& context = ContextOf(actor);
+bool RetryIfStuck(ActorContext& context, const std::string& id) {
   WorkflowPart& part = PartToChange(context);
-  const capnp::AnyStruct::Reader params = ParamsOf(call);
+  Record record = Existing(part, id);
+  if (record.status == Status::STUCK) part.RetryNow(id, record);
+  return record.status == Status::STUCK;
+}
+
+bool FailIfStuck(ActorContext& context, const std::string& id) {
+  if (Existing(WorkflowPart::Of(context), id).status != Status::STUCK) return false;
+  ForceCompensation(context, id);
+  return true;
+}
+
+Dispatched AnswerStart(AnyCall call, const WorkflowStart& start) {
+  WriteResults(call, [&](MessageRoot& results) {
+    auto out = results.Init<schema::WorkflowStart>();
+    out.setStarted(start.started);
+    out.setRun(start.run.c_str());
+    out.setEnded(start.ended);
+  });
+  return Done();
+}
+
+// Starts a workflow unless its id is taken. `ended_run` names a run that need not keep the id.
+WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t method_id,
+                    capnp::AnyStruct::Reader params, std::string_view ended_run) {
+  WorkflowPart& part = PartToChange(context);
   const std::string id = IdIn(params);
   if (id.empty() || id.size() > kWorkflowNameBytesMax || id.find('\0') != id.npos)
     Refuse(part, id,
            absl::StrCat(": expected an id of 1 to ", kWorkflowNameBytesMax, " bytes of text"));
   const uint64_t checksum = ChecksumOfCall({}, interface_id, method_id, params);
   if (const auto known = part.histories.Find(id)) {
-    if (known->checksum == checksum) return Done();
-    Refuse(part, id, " was started before with other arguments: choose another id");
+    std::string run = known->NameOfRun();
+    if (!known->ended() || run != ended_run) {
+      if (known->checksum == checksum) return {.run = std::move(run), .ended = known->ended()};
+      Refuse(part, id, " was started before with other arguments: choose another id",
+             kWorkflowIdTaken);
+    }
+    part.histories.Erase(id);
   }
   // A history may stay for years, so it keeps no token.
   const CallMetadata starter = context.Metadata().With(kAuthorization, "").With(kDirectCaller, "");
@@ -103,16 +130,35 @@ Dispatched RunStart(ActorBase& actor, uint64_t interface_id, uint16_t method_id,
                  .started = absl::ToUnixNanos(part.actor.WallNow()),
                  .method_id = method_id}};
   part.Add(id, record, std::move(start));
-  return Done();
+  return {.started = true, .run = record.NameOfRun()};
+}
+
+}  // namespace
+
+Dispatched RunStart(ActorBase& actor, uint64_t interface_id, uint16_t method_id, AnyCall call) {
+  return AnswerStart(call, Start(ContextOf(actor), interface_id, method_id, ParamsOf(call), ""));
+}
+
+Dispatched RunStartAgain(ActorBase& actor, uint64_t result_interface, AnyCall call) {
+  ActorContext& context = ContextOf(actor);
+  const capnp::AnyStruct::Reader again = ParamsOf(call);
+  for (const auto& [key, method] : WorkflowPart::Of(context).actor.type().methods) {
+    if (!method.HasAnnotation(kWorkflowAnnotation) ||
+        ResultInterfaceOf(key.first, key.second) != result_interface)
+      continue;
+    OutgoingMessage plain;
+    return AnswerStart(call, Start(context, key.first, key.second, WithoutEndedRun(again, plain),
+                                   EndedRunIn(again)));
+  }
+  KJ_FAIL_REQUIRE("a result interface belongs to no workflow");
 }
 
 void AddSignal(ActorContext& context, const std::string& id, uint64_t signal, std::string_view name,
                std::string_view message) {
   WorkflowPart& part = PartToChange(context);
   Record record = UnderWay(part, id);
-  if ((record.closed || record.cancelled || record.forced) &&
-      std::ranges::count(record.listens, signal) == 0)
-    Refuse(part, id, " is ending, and takes no more signals");
+  if (record.ending() && std::ranges::count(record.listens, signal) == 0)
+    Refuse(part, id, " is ending, and takes no more signals", kWorkflowEnding);
   if (message.size() > kWorkflowValueBytesMax) Throw(TooLarge("a signal", message.size()));
   // Signals come from outside, and must leave the workflow room to end.
   if (record.signals >= kWorkflowStepsMax ||
@@ -131,10 +177,6 @@ Dispatched RunSignal(ActorBase& actor, uint64_t signal, std::string_view name, A
 Dispatched RunResult(ActorBase& actor, uint64_t interface_id, AnyCall call) {
   WorkflowPart& part = WorkflowPart::Of(ContextOf(actor));
   const std::string id = IdIn(ParamsOf(call));
-  // A workflow that asks too late must not conclude that the other one has had no effect.
-  if (const InboundCall* read = part.actor.self.turns.CallOfRead();
-      read != nullptr && NoteOf(*read) && !part.histories.Find(id))
-    Refuse(part, id, kUnknownWorkflow, ErrorCode::kEnded);
   const Record record = Existing(part, id);
   if (interface_id != ResultInterfaceOf(record.interface_id, record.method_id))
     Refuse(part, id, " was started by another method");
@@ -149,7 +191,8 @@ Dispatched RunResult(ActorBase& actor, uint64_t interface_id, AnyCall call) {
 }
 
 Dispatched RunHasWorkflows(ActorBase& actor, uint16_t method_id, AnyCall call) {
-  enum Method : uint16_t { kList, kDescribe, kCancel, kCompensate };  // As in workflows.capnp.
+  // As in workflows.capnp.
+  enum Method : uint16_t { kList, kDescribe, kCancel, kCompensate, kRetryStuck, kFailStuck };
   ActorContext& context = ContextOf(actor);
   WorkflowPart& part = WorkflowPart::Of(context);
   const capnp::AnyStruct::Reader params = ParamsOf(call);
@@ -169,6 +212,14 @@ Dispatched RunHasWorkflows(ActorBase& actor, uint16_t method_id, AnyCall call) {
     case kCompensate:
       ForceCompensation(context, IdIn(params));
       break;
+    case kRetryStuck:
+      call.getResults().initAs<Admin::RetryStuckWorkflowResults>().setWasStuck(
+          RetryIfStuck(context, IdIn(params)));
+      break;
+    case kFailStuck:
+      call.getResults().initAs<Admin::FailStuckWorkflowResults>().setWasStuck(
+          FailIfStuck(context, IdIn(params)));
+      break;
   }
   return Done();
 }
@@ -179,7 +230,7 @@ std::optional<troupe::WorkflowStatus> troupe::StatusOfWorkflow(const ActorContex
                                                                const std::string& id) {
   const auto record = workflows::WorkflowPart::Of(context).histories.Find(id);
   if (!record) return std::nullopt;
-  return record->status;
+  return record->ending() ? WorkflowStatus::ENDING : record->status;
 }
 
 bool troupe::CancelWorkflow(ActorContext& context, const std::string& id) {

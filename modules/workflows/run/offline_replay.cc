@@ -31,8 +31,10 @@ class OfflineOwner final : public Execution::Owner {
             std::string_view) override {
     KJ_FAIL_REQUIRE("a replay has made a call");
   }
-  void OnError(const std::string&, const Record&, const std::optional<std::string>&,
-               const kj::Exception&) override {}
+  void OnError(const std::string&, const Record&, const kj::Exception&) override {}
+  void KeepDeadLetter(const std::string&, const Record&, const Owed&, std::string) override {
+    KJ_FAIL_REQUIRE("a replay has given up a compensation");
+  }
   void End(const std::string&, Record&, const Input&) override {
     KJ_FAIL_REQUIRE("a replay has ended a workflow");
   }

@@ -34,6 +34,8 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   if (const auto* method = part.actor.type().FindMethod(record.interface_id, record.method_id))
     out.setMethod(method->name.c_str());
   out.setStatus(record.status);
+  out.setRun(record.NameOfRun().c_str());
+  out.setEnding(record.ending());
   out.setDetail(record.detail.c_str());
   SetTime(out.initStarted(), record.started);
   if (record.ended()) {
@@ -104,7 +106,7 @@ void ListWorkflows(WorkflowPart& part, schema::HasWorkflows::ListWorkflowsParams
   std::optional<Status> status;
   KJ_IF_MAYBE (named, capnp::Schema::from<Status>().findEnumerantByName(params.getStatus()))
     status = Status{named->getOrdinal()};
-  Require(status || params.getStatus().size() == 0,
+  Require((status && status != Status::ENDING) || params.getStatus().size() == 0,
           "status: expected running, stuck, completed, failed or cancelled");
   std::vector<std::string> ids;
   for (auto id = part.histories.IdAfter(params.getAfter().cStr(), status);

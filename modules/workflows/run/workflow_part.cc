@@ -7,12 +7,15 @@
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/workflows/run/compensate.h"
+#include "troupe/workflows/run/dead_compensation.h"
+#include "troupe/workflows/run/start_again.h"
 
 namespace troupe::workflows {
 namespace {
 
 constexpr Backoff kStuckAgain{absl::Milliseconds(250), absl::Minutes(5)};
 constexpr Backoff kRefusedAgain{absl::Milliseconds(250), absl::Seconds(5)};
+constexpr uint16_t kRefusalsWorthShowing = 5;  // They take seconds, and most overloads pass sooner.
 
 // A shorter history costs less to replay than its coroutine costs to keep. A longer one stays, and
 // its coroutine is small beside the rows that are in memory anyway.
@@ -43,6 +46,22 @@ std::optional<std::pair<CallNote, std::string>> ReadNote(std::string_view in) {
   return std::pair(note, std::string(id));
 }
 
+std::string NameOfWorkflow(const std::string& id) {
+  return absl::StrCat("workflow \"", absl::Utf8SafeCEscape(id), "\"");
+}
+
+DeadLetter DeadLetterOfActor(const ActorId& actor, DeadCompensation dead) {
+  return {.what = std::move(dead.what),
+          .error = std::move(dead.error),
+          .effects = std::move(dead.effects),
+          .actor = actor,
+          .callee = std::move(dead.callee),
+          .interface_id = dead.interface_id,
+          .method_id = dead.method_id,
+          .params = dead.params.empty() ? Payload() : PayloadOf(dead.params),
+          .metadata = DecodeEntries(dead.metadata)};
+}
+
 }  // namespace
 
 std::optional<std::pair<CallNote, std::string>> NoteOf(const InboundCall& call) {
@@ -71,11 +90,39 @@ void WorkflowPart::Cancel(const std::string& id, Record& record) {
   if (!std::exchange(record.cancelled, true)) Add(id, record, {{Input::Kind::kCancel}});
 }
 
+void WorkflowPart::RetryNow(const std::string& id, Record& record) {
+  record.due = absl::ToUnixNanos(Now());
+  record.failures = 0;
+  if (record.stall) record.stall->repeat_at = 0;
+  histories.Write(id, record);
+  may_be_due_ = true;
+}
+
+void WorkflowPart::LeaveRemains(const std::string& id, const Record& record,
+                                const std::string& why) {
+  const Remains remains = RemainsOf(histories, id, record);
+  for (const Owed& owed : remains.owed) KeepDeadLetter(id, record, owed, why);
+  for (const uint32_t effect : remains.open_effects)
+    NoteFailing(id, effect, histories.ReadStep(id, effect), absl::InfinitePast());
+
+  // The children are cancelled in the name of whoever has started their parent, as always.
+  CallMetadata& metadata = actor.kept.turn->metadata;
+  const CallMetadata own = std::exchange(metadata, DecodeEntries(histories.ReadInput(id, 0).name));
+  KJ_DEFER(metadata = own);
+  const std::string note = NoteOfCall(id, record, kNoStep, CallNote::Purpose::kCancelChild);
+  for (const OtherWorkflow& child : remains.children) {
+    actor.kept.Tell(child.actor, child.result_interface, kResultMethod, ParamsForResult(child.id),
+                    {}, note, KeptState::Pacing::kByCaller);
+  }
+}
+
 void WorkflowPart::End(const std::string& id, Record& record, const Input& outcome) {
   // Unread signals were answered, so the history stays to show them.
   record.signals = static_cast<uint16_t>(histories.UnreadSignals(id, record).size());
   if (record.status == Status::COMPLETED && record.signals == 0) histories.EraseHistory(id, record);
   record.due = absl::ToUnixNanos(Now() + kept);
+  record.stall.reset();
+  lessons_.erase(id);
   TellWaiters(id, record, outcome);
   histories.WriteOutcome(id, outcome);
   histories.Write(id, record);
@@ -98,6 +145,7 @@ void WorkflowPart::OnErase() {
       for (auto id = histories.IdAfter("", status); id; id = histories.IdAfter(*id, status)) {
         Record record = histories.Find(*id).value();
         TellWaiters(*id, record, outcome);
+        LeaveRemains(*id, record, "the actor of its workflow was erased");
       }
     }
   });
@@ -141,8 +189,7 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
                    }});
 }
 
-void WorkflowPart::OnTurnEnd(Next next) {
-  if (next == Next::kRetry) given_up_.clear();
+void WorkflowPart::OnTurnEnd(Next) {
   const auto found = turn_ ? executions_.find(*turn_) : executions_.end();
   if (found != executions_.end() && found->second.abort()) Throw(*found->second.abort());
 }
@@ -150,32 +197,66 @@ void WorkflowPart::OnTurnEnd(Next next) {
 // The turn was undone. Decides when the workflow is tried again (W2).
 bool WorkflowPart::TakesFailure(const kj::Exception& failure, Next) {
   if (!turn_) return false;
-  given_up_.clear();
-  const auto execution = executions_.extract(*turn_);
-  const auto thrown = execution ? execution.mapped().thrown() : std::nullopt;
+  const auto undone = executions_.extract(*turn_);
+  const Execution* const execution = undone ? &undone.mapped() : nullptr;
+  Execution::Lessons lessons = undone ? execution->lessons() : Execution::Lessons();
+  const auto thrown = undone ? execution->thrown() : std::nullopt;
   Record record = histories.Find(*turn_).value();
   if (thrown && thrown->alone) {
     histories.Write(*turn_, record.steps++, thrown->step);
     record.bytes += thrown->step.value.size();
-    record.markers = execution.mapped().markers().Encode();
+    record.markers = execution->markers().Encode();
   } else if (thrown) {
-    lessons_[*turn_] = {thrown->number, execution.mapped().lessons().guess};
-  } else if (execution && execution.mapped().next_guess()) {
-    lessons_[*turn_] = {execution.mapped().lessons().alone, *execution.mapped().next_guess()};
+    lessons.alone = thrown->number;
+    lessons_[*turn_] = std::move(lessons);
+  } else if (undone && execution->next_guess()) {
+    lessons.guess = *execution->next_guess();
+    lessons_[*turn_] = std::move(lessons);
+  } else if (undone && MayRepeat(record, execution->to_repeat())) {
+    lessons.repeats.insert(execution->to_repeat().begin(), execution->to_repeat().end());
+    lessons_[*turn_] = std::move(lessons);
+  } else if (undone && execution->has_repeated() && !IsBug(failure)) {
+    // The history does not allow the repetition, so the reason is still the bug.
+    Pause(*turn_, record, AsBug(Failed(record.detail)));
   } else {
-    const bool stuck = failure.getType() != kj::Exception::Type::OVERLOADED;
-    const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
-    record.status = stuck ? Status::STUCK : Status::RUNNING;
-    record.detail = Words(failure);
-    record.due = absl::ToUnixNanos(Now() + pause);
-    record.failures += record.failures < UINT16_MAX;
-    record.only_signals = false;
-    if (stuck) Warn("a workflow is stuck", *turn_, record.detail);
+    Pause(*turn_, record, failure);
   }
   histories.Write(*turn_, record);
   actor.Commit();
   if (metrics_ != nullptr) CountIfStuck(*turn_);
   return true;
+}
+
+// After its pause, a stuck workflow makes the steps again whose bugs it has not caught. If it then
+// gets stuck at other steps, it repeats those at once (W13).
+bool WorkflowPart::MayRepeat(const Record& record, const Repeats& steps) const {
+  if (steps.empty() || !record.stall || record.forced) return false;
+  const Stall& stall = *record.stall;
+  if (stall.repeat_at != kNever) return stall.repeat_at <= absl::ToUnixNanos(Now());
+  return std::ranges::none_of(stall.repeated, [&](uint32_t step) { return steps.contains(step); });
+}
+
+void WorkflowPart::Pause(const std::string& id, Record& record, const kj::Exception& why) {
+  const bool stuck = why.getType() != kj::Exception::Type::OVERLOADED;
+  const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
+  record.status = stuck ? Status::STUCK : Status::RUNNING;
+  record.detail = Words(why);
+  record.due = absl::ToUnixNanos(Now() + pause);
+  record.failures += record.failures < UINT16_MAX;
+  record.only_signals = false;
+  if (!stuck) {
+    if (record.failures < kRefusalsWorthShowing) return;
+    return actor.NoteFailing({.name = NameOfWorkflow(id),
+                              .what = "a step of a workflow of " + type().name,
+                              .error = record.detail,
+                              .until = Now() + 2 * pause});
+  }
+  Warn("a workflow is stuck", id, record.detail);
+  if (!IsBug(why) || record.forced) return record.stall.reset();
+  // Inputs that wake the workflow early must not put the repetition off for ever.
+  if (record.stall && record.stall->repeat_at > absl::ToUnixNanos(Now()))
+    record.due = std::min(record.due, record.stall->repeat_at);
+  record.stall = Stall{.repeat_at = record.due};
 }
 
 void* WorkflowPart::FindProvided(ActorBase& object, ProvidedType type) const {
@@ -188,10 +269,27 @@ void WorkflowPart::Tell(const ActorId& target, uint64_t interface_id, uint16_t m
   actor.kept.Tell(target, interface_id, method_id, params, metadata, note);
 }
 
+void WorkflowPart::KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
+                                  std::string error) {
+  const auto dead =
+      DeadLetterOf({histories, id, record, actor.Name()}, owed, std::move(error), Now());
+  if (dead) actor.kept.TellPart(actor.id(), kKeepDeadMethod, PackBytes(dead->Encode()));
+}
+
+// The name of an offload may differ for each workflow, so it cannot be the label of a metric.
+void WorkflowPart::NoteFailing(const std::string& id, uint32_t number, const Step& step,
+                               absl::Time until) {
+  constexpr std::string_view kRequest = "request";
+  actor.NoteFailing({.name = absl::StrCat("step ", number, " of ", NameOfWorkflow(id)),
+                     .what = step.name.starts_with(kRequest)
+                                 ? "a request of a workflow" + step.name.substr(kRequest.size())
+                                 : "an Offload of a workflow of " + type().name,
+                     .error = Describe(step),
+                     .until = until});
+}
+
 void WorkflowPart::OnError(const std::string& id, const Record& record,
-                           const std::optional<std::string>& compensation,
                            const kj::Exception& error) {
-  if (compensation) given_up_.push_back({id, *compensation, kj::cp(error)});
   if (observer_ == nullptr) return;
   const MethodInfo* method = type().FindMethod(record.interface_id, record.method_id);
   observer_->OnWorkflowError(method != nullptr ? method->name : "", id, error);
@@ -208,15 +306,6 @@ void WorkflowPart::Warn(const char* what, const std::string& id, const std::stri
 
 void WorkflowPart::BetweenTurns() {
   if (actor.kept.savepoint != nullptr) return;  // What is stored now could still be undone.
-  // The dead letters go to the replicas in one batch with the turn that has caused them.
-  for (const GivenUp& one : std::exchange(given_up_, {})) {
-    actor.self.shard.KeepDeadLetter(
-        {.what = absl::StrCat(one.compensation, " of workflow \"", absl::Utf8SafeCEscape(one.id),
-                              "\" of ", actor.Name()),
-         .error = Words(one.error),
-         .effects = {"the step that it should have undone"},
-         .actor = actor.id()});
-  }
   if (std::exchange(was_erased_, false)) held_.ReleaseAll();
   for (const std::string& id : std::exchange(to_review_, {})) Review(id);
   turn_.reset();
@@ -261,7 +350,9 @@ void WorkflowPart::OnEnded(const std::string& id, const Record& record) {
 void WorkflowPart::CountIfStuck(const std::string& id) {
   const auto record = histories.Find(id);
   if (!record || record->status != Status::STUCK) return metrics_->RemoveStuck(actor.Name(), id);
-  metrics_->AddStuck(actor.Name(), id, absl::FromUnixNanos(record->due));
+  // While it waits for a call that it has made again, it may have no time at which it is due.
+  const absl::Time latest = Now() + kStuckAgain.Doubled(UINT16_MAX);
+  metrics_->AddStuck(actor.Name(), id, std::min(absl::FromUnixNanos(record->due), latest));
 }
 
 bool WorkflowPart::busy() const {
@@ -300,7 +391,8 @@ DeepPart::Screening WorkflowPart::Screen(kj::Own<InboundCall>& call) {
     return Screening::kWakeFirst;
   }
 
-  if (interface_id != ResultInterfaceOf(record->interface_id, record->method_id))
+  if (interface_id != ResultInterfaceOf(record->interface_id, record->method_id) ||
+      call->header().method_id != kResultMethod)
     return Screening::kRun;
   if (!IsToldLetter(call->header().id)) {
     held_.Hold(id, kj::mv(call));
@@ -346,8 +438,22 @@ CallOutcome WorkflowPart::AddWaiter(const std::string& id, Record& record,
   return Failed("its outcome will follow", kWorkflowRunning);
 }
 
+Payload WorkflowPart::Handle(InboundCall& call) {
+  if (call.header().method_id == kKeepDeadMethod) {
+    const DeadCompensation dead = DeadCompensation::Decode(UnpackBytes(call.params()));
+    actor.self.shard.KeepDeadLetter(DeadLetterOfActor(actor.id(), dead));
+  } else if (call.header().method_id == kResendMethod) {
+    histories.RequireRoom();
+    AddResendingWorkflow(histories, call.params(), host().RandomId(), Now());
+    may_be_due_ = true;
+  } else {
+    TakeOutcome(call);
+  }
+  return EmptyResults();
+}
+
 // Takes the outcome of a workflow's call, or of another workflow that it awaits.
-Payload WorkflowPart::Handle(InboundCall& reply) {
+void WorkflowPart::TakeOutcome(InboundCall& reply) {
   auto note = NoteOf(reply);
   std::string value(reply.params().bytes());
   bool has_failed = note && note->first.reply.outcome != Ending::kResults;
@@ -363,14 +469,19 @@ Payload WorkflowPart::Handle(InboundCall& reply) {
   std::optional<Record> record = histories.Find(id);
   if (!record || record->ended() || record->run != call.run ||
       record->generation != call.generation)
-    return EmptyResults();
+    return;
   if (!has_failed) {
-    Add(id, *record, Input::Value(call.step, std::move(value)));
-  } else if (const kj::Exception error = DecodeError(value);
-             call.purpose == CallNote::Purpose::kCall || ErrorCodeOf(error) != kWorkflowRunning) {
-    Add(id, *record, Input::ErrorOfCall(call.step, error));
+    if (call.step >= kFirstInheritedStep) value.clear();  // Only the child's end matters.
+    return Add(id, *record, Input::Value(call.step, std::move(value)));
   }
-  return EmptyResults();
+  const kj::Exception error = DecodeError(value);
+  Input input = Input::ErrorOfCall(call.step, error);
+  if (call.purpose != CallNote::Purpose::kCall) {
+    if (ErrorCodeOf(error) == kWorkflowRunning) return;
+    // A workflow that asks too late must not conclude that the other one has had no effect.
+    if (ErrorCodeOf(error) == kWorkflowUnknown) input.effect = Effect::kUnknown;
+  }
+  Add(id, *record, std::move(input));
 }
 
 }  // namespace troupe::workflows
@@ -378,14 +489,18 @@ Payload WorkflowPart::Handle(InboundCall& reply) {
 // Lets a query ask for `$workflows contains stuck`. The bits are those of Histories::Statuses().
 std::vector<troupe::Module::Label> troupe::Workflows::labels() const {
   std::vector<Label> out;
-  for (const auto status : capnp::Schema::from<workflows::Status>().getEnumerants())
+  for (const auto status : capnp::Schema::from<workflows::Status>().getEnumerants()) {
+    if (workflows::Status{status.getOrdinal()} == workflows::Status::ENDING) continue;
     out.push_back({"$workflows", status.getProto().getName().cStr(), 1u << status.getOrdinal()});
+  }
   return out;
 }
 
 void troupe::Workflows::AddMethods(FrameworkMethods& methods) const {
   for (const uint16_t method : {workflows::kReplyMethod, workflows::kOutcomeMethod})
     methods.Add(*this, {method, "an answer for a workflow"});
+  methods.Add(*this, {workflows::kKeepDeadMethod, "the report of a compensation"});
+  methods.Add(*this, {workflows::kResendMethod, "the retry of a compensation"});
 }
 
 std::unique_ptr<troupe::ActorPart> troupe::Workflows::MakePart(ActorAccess& actor) const {

@@ -33,25 +33,24 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   // ---- These change the rows. `record` is that of a workflow that has not ended.
   void Add(const std::string& id, Record& record, Input input);
   void Cancel(const std::string& id, Record& record);
+  void RetryNow(const std::string& id, Record& record);  // Of one that is stuck.
+  // Call this before a workflow ends without its code. Cancels its children, and keeps a dead
+  // letter with the error `why` for each compensation that is due (W14).
+  void LeaveRemains(const std::string& id, const Record& record, const std::string& why);
   void End(const std::string& id, Record& record, const Input& outcome) override;
 
  private:
-  // A compensation that the running turn has given up.
-  struct GivenUp {
-    std::string id;
-    std::string compensation;
-    kj::Exception error;
-  };
-
   // ---- For the activation
   WakeTime NextWake() const override;
   uint32_t labels() const override { return histories.Statuses(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
   bool TakesFailure(const kj::Exception& failure, Next next) override;
+  // A workflow that has ended counts, too, until it is forgotten, because it keeps its id taken.
+  bool HasOpenWork() const override { return histories.Statuses() != 0; }
   void BetweenTurns() override;
   Screening Screen(kj::Own<InboundCall>& call) override;
-  Payload Handle(InboundCall& reply) override;
+  Payload Handle(InboundCall& call) override;
   bool busy() const override;
   void OnErase() override;
   void OnStop() override { held_.Drop(); }
@@ -70,12 +69,18 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   void SetMetadata(const CallMetadata& metadata) override { actor.kept.turn->metadata = metadata; }
   void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
             const CallMetadata& metadata, std::string_view note) override;
-  void OnError(const std::string& id, const Record& record,
-               const std::optional<std::string>& compensation, const kj::Exception& error) override;
+  void OnError(const std::string& id, const Record& record, const kj::Exception& error) override;
+  void KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
+                      std::string error) override;
+  void NoteFailing(const std::string& id, uint32_t number, const Step& step,
+                   absl::Time until) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
   kj::Promise<void> StepsAreSafe() override { return actor.kept.EarlierSafe(); }
   void OnAttemptEnd(const std::string& id) override;
 
+  bool MayRepeat(const Record& record, const Repeats& steps) const;
+  void Pause(const std::string& id, Record& record, const kj::Exception& why);
+  void TakeOutcome(InboundCall& reply);
   CallOutcome AddWaiter(const std::string& id, Record& record, const InboundCall& call);
   void TellWaiters(const std::string& id, Record& record, const Input& outcome);
   void Review(const std::string& id);
@@ -89,7 +94,6 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   // ---- Work for the time after the running turn, which may still be undone
   std::set<std::string> to_review_;
   std::set<std::string> ended_;
-  std::vector<GivenUp> given_up_;
   bool was_erased_ = false;
   bool may_be_due_ = false;
 
