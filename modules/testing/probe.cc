@@ -6,6 +6,7 @@
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/dynamic_text.h"
+#include "troupe/testing/watched_call.h"
 
 namespace troupe::testing {
 
@@ -34,6 +35,7 @@ class Probe::Tapped : public Base {
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
     if (type == nullptr && target.type != 0 && !observer)
       watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
+    if (!reads && ChangesFromTransactionBody(target, given)) ReportCallInBody(text);
     if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
     if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
 
@@ -42,7 +44,13 @@ class Probe::Tapped : public Base {
     auto call = real_->Call(target, interface_id, method_id, std::move(params), options);
     if (told) return call;
     const bool may_pass = IsPoolKey(target.key) || (reads && by_->work == Doer::Work::kReads);
-    return Await(may_pass ? kj::mv(call) : AsWait(kj::mv(call), callee));
+    WatchedCall watched =
+        WatchCall(kj::mv(call), may_pass ? nullptr : BeginWait(callee), OnError());
+    const std::shared_ptr<EndsOfEffects> effects = by_->effects.lock();
+    // A transaction awaits its own calls.
+    if (effects != nullptr && !reads && !observer && !std::is_same_v<Base, CallScope>)
+      effects->push_back(kj::mv(watched.ended));
+    return kj::mv(watched.result);
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { return real_->Refuse(kj::mv(why)); }
 
@@ -60,21 +68,26 @@ class Probe::Tapped : public Base {
     return absl::StrCat(".", method.getProto().getName().cStr(),
                         TextOf(message.root(), method.getParamType(), name, order));
   }
-  kj::Promise<Payload> AsWait(kj::Promise<Payload> call, const std::string& callee) {
+  // The code may catch the error that it gets for such a call, so this does not wait for that.
+  void ReportCallInBody(const std::string& call) {
+    const kj::Exception why =
+        kind_ == Deed::Kind::kTells ? NotInTransactionBody("use Tell()") : OrdinaryCallInBody();
+    probe_.watch->report(
+        absl::StrCat(by_->place, " ", call, " outside of its transaction: ", Words(why)));
+  }
+  std::shared_ptr<void> BeginWait(const std::string& callee) {
     auto& waits = probe_.waits_;
     const auto wait = waits.insert(waits.end(), {*by_, callee, probe_.watch->now()});
-    return call.attach(kj::defer([&waits, wait] { waits.erase(wait); }));
+    return std::shared_ptr<void>(nullptr, [&waits, wait](void*) { waits.erase(wait); });
   }
-  kj::Promise<Payload> Await(kj::Promise<Payload> call) {
-    auto failed = [&probe = probe_, by = *by_](kj::Exception&& error) -> kj::Promise<Payload> {
+  kj::Function<void(const kj::Exception&)> OnError() {
+    return [&probe = probe_, by = *by_](const kj::Exception& error) {
       if (!IsFromCallee(error)) {
         probe.Show(by, "gets the error: " + probe.watch->Readable(error));
         probe.has_unknown |= error.getType() != kj::Exception::Type::FAILED;
       }
       probe.OnError(by, error);
-      return kj::mv(error);
     };
-    return call.catch_(kj::mv(failed)).eagerlyEvaluate(nullptr);
   }
 
   Probe& probe_;

@@ -18,13 +18,17 @@ struct Chain {
   size_t turns = 0;
 };
 
+// Each resolves when a call that may change another actor has ended, awaited or not.
+using EndsOfEffects = std::vector<kj::Promise<void>>;
+
 // An actor's object or a client.
 struct Doer {
   enum class Work : uint8_t { kChanges, kReads, kWorkflow, kTest };
   std::string name;        // Such as "Counter/visits".
   std::string place = {};  // The code that began last, such as "Counter.add".
   Work work = Work::kTest;
-  std::shared_ptr<Chain> chain = nullptr;  // Of the turn. Null for a client, and after a pause.
+  std::shared_ptr<Chain> chain = nullptr;     // Of the turn. Null for a client, and after a pause.
+  std::weak_ptr<EndsOfEffects> effects = {};  // Only an actor has them.
 };
 
 struct Deed {
@@ -74,6 +78,10 @@ class Probe {
   std::function<void(const std::string& what, const kj::Exception&)> on_error;
   std::function<void(const kj::Exception&)> on_error_of_test;  // Such as that of a fake.
   std::function<void(const Doer&)> on_link;
+  // The code of a turn has succeeded, but has not awaited this error.
+  std::function<void(const Doer&, const kj::Exception&)> on_unawaited;
+  // OnReminder() has ended. `error` is null if it has succeeded.
+  std::function<void(const Doer&, const kj::Exception* error)> on_reminded;
 
   // ---- What it has seen
   std::vector<Deed> deeds;

@@ -11,6 +11,7 @@
 #include "troupe/fetch/web_client.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/task_group.h"
 #include "troupe/testing/difference.h"
 #include "troupe/testing/dynamic_text.h"
 #include "troupe/watches/watches.h"
@@ -210,12 +211,12 @@ Dispatched WatchedActor::Meet(const CallFault& fault, uint64_t interface_id, uin
     case CallFault::Kind::kWaits: {
       auto pair = kj::newPromiseAndFulfiller<void>();
       watch_.after(fault.after, [go = kj::mv(pair.fulfiller)]() mutable { go->fulfill(); });
-      return {pair.promise.then(
-                  [this, interface_id, method_id, call, method, code = UserCode::Current()] {
-                    return RunAs(
-                        code, [&] { return Run(interface_id, method_id, call, method).promise; });
-                  }),
-              false};
+      auto run = [this, interface_id, method_id, call, method, code = UserCode::Current(),
+                  tasks = TaskGroup::Current()] {
+        const TaskGroup::Scope scope(tasks);
+        return RunAs(code, [&] { return Run(interface_id, method_id, call, method).promise; });
+      };
+      return {pair.promise.then(kj::mv(run)), false};
     }
     case CallFault::Kind::kLosesAnswer: {
       auto run = Run(interface_id, method_id, call, method);
@@ -284,12 +285,19 @@ kj::Promise<void> WatchedActor::Logged(TurnLog::Number turn, std::string what,
                                        kj::Promise<void> work,
                                        kj::Function<std::string(ListOrder)> answer) {
   open_.push_back(turn);
+  if (probe_ && doer_->work == Doer::Work::kChanges)
+    work = work.then([this] { return AwaitEffects(); });
   return work.then(
-      [this, turn, what, by = *doer_, answer = kj::mv(answer)]() mutable -> kj::Promise<void> {
+      [this, turn, what, by = *doer_, tasks = TaskGroup::Current(),
+       answer = kj::mv(answer)]() mutable -> kj::Promise<void> {
         std::erase(open_, turn);
-        const std::string end = answer(ListOrder::kAsWritten);
+        std::string end = answer(ListOrder::kAsWritten);
+        const kj::Exception* const unawaited = tasks.FirstUnawaited();
+        if (unawaited != nullptr)
+          absl::StrAppend(&end, ", but has not awaited the error: ", watch_.Readable(*unawaited));
         watch_.log.End(turn, watch_.now(), end);
         if (probe_) NoteEnd(by, what, end, answer(ListOrder::kSorted));
+        if (probe_ && unawaited != nullptr) probe_->on_unawaited(by, *unawaited);
         return kj::READY_NOW;
       },
       [this, turn, what, by = *doer_](kj::Exception&& e) -> kj::Promise<void> {
@@ -373,7 +381,8 @@ kj::Promise<void> WatchedActor::RunOwn(std::string what, AndThen then,
       watch_.log.Begin(watch_.now(), TurnLog::Kind::kOwn, id_, watch_.NameOf(id_), what);
   return Logged(turn, what, RunNow(work), [](ListOrder) { return std::string("done"); })
       .then(
-          [this, turn, then]() -> kj::Promise<void> {
+          [this, turn, then, tasks = TaskGroup::Current()]() -> kj::Promise<void> {
+            if (tasks.FirstUnawaited() != nullptr) watch_.failed.insert(id_);
             unsaved_ = turn;
             if (then == AndThen::kAnew) MakeRoomForANewOne();
             return kj::READY_NOW;
@@ -400,10 +409,16 @@ Task<void> WatchedActor::OnDeactivate() {
 
 Task<void> WatchedActor::OnReminder(const DueReminder& reminder) {
   if (object() == nullptr) return kj::READY_NOW;
-  return RunOwn(absl::StrCat("reminder \"", reminder.name, "\""), AndThen::kAnew,
-                [this, &reminder]() -> kj::Promise<void> {
-                  return WithReminders::Remind(*object_, reminder);
-                });
+  auto reminded = RunOwn(absl::StrCat("reminder \"", reminder.name, "\""), AndThen::kAnew,
+                         [this, &reminder]() -> kj::Promise<void> {
+                           return WithReminders::Remind(*object_, reminder);
+                         });
+  if (!probe_) return reminded;
+  return reminded.then([this, by = *doer_] { probe_->on_reminded(by, nullptr); },
+                       [this, by = *doer_](kj::Exception&& error) {
+                         probe_->on_reminded(by, &error);
+                         return kj::_::PropagateException()(kj::mv(error));
+                       });
 }
 
 Task<void> WatchedActor::OnNotice(const Notice& notice) {
@@ -447,6 +462,15 @@ kj::Own<CallOrigin> WatchedActor::Tap(kj::Own<CallOrigin> origin, Deed::Kind kin
   return probe_ && IsUsers() ? probe_->Tap(kj::mv(origin), doer_, kind) : kj::mv(origin);
 }
 
+// The node ends a turn only when all its effects are answered. Waiting for them here, too, shows
+// the errors of the calls that the code has dropped.
+kj::Promise<void> WatchedActor::AwaitEffects() {
+  if (effects_->empty()) return kj::READY_NOW;
+  kj::Promise<void> last = kj::mv(effects_->back());
+  effects_->pop_back();
+  return last.then([this] { return AwaitEffects(); });
+}
+
 // Refs in parameters and states call by the origin of their message, so these are copied.
 kj::Promise<void> WatchedActor::Dispatch(uint64_t interface_id, uint16_t method_id, AnyCall call) {
   if (!probe_ || call.getParams().targetSize().capCount == 0)
@@ -480,7 +504,8 @@ void WatchedActor::NoteErrorOf(const char* function, kj::FunctionParam<void()> w
 
 void WatchedActor::Enter(std::string place, Doer::Work work, std::string text) {
   if (!probe_) return;
-  const Doer before = std::exchange(*doer_, {watch_.NameOf(id_), std::move(place), work});
+  const Doer before =
+      std::exchange(*doer_, {watch_.NameOf(id_), std::move(place), work, nullptr, effects_});
   probe_->Link(*doer_,
                IsUsers() && (work == Doer::Work::kWorkflow || text.starts_with("reminder")));
   Note(Deed::Kind::kBegins, std::move(text));
@@ -520,6 +545,7 @@ bool WatchedActor::SwapObject() {
   const auto before = effects();
   heirs_.emplace();
   KJ_DEFER(heirs_.reset());
+  const TaskGroup::Scope no_group({});  // An error of this activation is none of the turn.
   bool done = false;
   (void)kj::runCatchingExceptions([&] {
     auto activating = own_->OnActivate();

@@ -90,6 +90,7 @@ class WatchedActor final : public ActorBase,
   void Enter(std::string place, Doer::Work work, std::string text);  // A turn begins.
   bool SwapObject();
   kj::Own<CallOrigin> Tap(kj::Own<CallOrigin> origin, Deed::Kind kind = Deed::Kind::kCalls);
+  kj::Promise<void> AwaitEffects();
   kj::Promise<void> Dispatch(uint64_t interface_id, uint16_t method_id, AnyCall call);
   void LoadOwn(capnp::AnyPointer::Reader in);
   void NoteErrorOf(const char* function, kj::FunctionParam<void()> work) const;
@@ -103,6 +104,7 @@ class WatchedActor final : public ActorBase,
   const uint64_t number_ = ++watch_.objects_made;
   Probe* const probe_ = watch_.probe;
   const std::shared_ptr<Doer> doer_ = std::make_shared<Doer>();
+  const std::shared_ptr<EndsOfEffects> effects_ = std::make_shared<EndsOfEffects>();
   mutable kj::Own<Context> passed_;
   kj::Own<ActorBase> first_;  // A swapped object that holds the handles of running timers.
   mutable kj::Own<ActorBase> own_;

@@ -28,6 +28,12 @@ bool ComesOfFaults(const kj::Exception& error) {
          code == kResultGone || code == kFailedAfterEffect || code == kArrivedLate;
 }
 
+// An error that has come by a call, or that troupe has marked, has lost its file and line.
+bool HasPlace(const kj::Exception& error) {
+  const std::string_view without_place = CalleeError(error.getType(), "").getFile();
+  return IsFromCallee(error) && error.getFile() != without_place && error.getLine() > 0;
+}
+
 std::string ClassOfCurrentException() {
   return absl::StrReplaceAll(TypeName(*abi::__cxa_current_exception_type()),
                              {{"(anonymous namespace)::", ""}});
@@ -86,7 +92,7 @@ std::string ErrorFilter::OwnClassOf(const kj::Exception& error) const {
 std::string ErrorFilter::Describe(const kj::Exception& error) const {
   const std::string own_class = OwnClassOf(error);
   std::string text = absl::StrCat(own_class, own_class.empty() ? "" : ": ", Words(error));
-  if (IsFromCallee(error) && error.getLine() > 0)
+  if (HasPlace(error))
     absl::StrAppend(&text, "\n  thrown at ", error.getFile(), ":", error.getLine());
   return text;
 }

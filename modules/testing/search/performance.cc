@@ -1,5 +1,6 @@
 #include "troupe/testing/search/performance.h"
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -25,6 +26,19 @@ constexpr char kTwoBodies[] = " sends two bodies with one Idempotency-Key: ";
 
 constexpr size_t kLongChain = 50;  // Turns. Few chains that end are longer.
 constexpr char kStuck[] = "a workflow is stuck";
+constexpr char kCureOfStuck[] =
+    "\nIt waits until its code is corrected. If it should fail and compensate instead, let it "
+    "throw "
+    "a troupe::Error.";
+constexpr char kCureOfUnawaited[] =
+    "\nKeep each task, and co_await it. To go on after its error, write co_await Settled(task). "
+    "For "
+    "a call that nobody should wait for, use Tell().";
+constexpr size_t kFailuresOfReminder = 5;  // From so many on, `troupe status` shows it, too.
+
+std::string HowToAccept(const std::string& finding) {
+  return absl::StrCat(" To accept it:\n  fuzzer.Allow(\"", absl::Utf8SafeCEscape(finding), "\");");
+}
 
 // The advice of the nodes is for operators. In a search, no disk is lost.
 std::string WithAdviceForTests(const std::string& what) {
@@ -145,6 +159,8 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
   };
   probe_.on_error_of_test = [this](const kj::Exception& error) { errors_.Expect(error); };
   probe_.on_link = [this](const Doer& doer) { OnLink(doer); };
+  probe_.on_unawaited = std::bind_front(&Performance::OnUnawaited, this);
+  probe_.on_reminded = std::bind_front(&Performance::OnReminded, this);
 }
 
 Performance::~Performance() = default;
@@ -219,8 +235,10 @@ void Performance::Finish() {
   failed_condition_ = Finding::kAtEnd;
   if (last_update_) FindStuckWorkflows(ListWorkflows());
   RunAlone(script_.at_end, "AtEnd()");
+  has_ended_ = true;
   if (script_.options.jump > absl::ZeroDuration()) Jump(kLastJump);
   AwaitRest();
+  AwaitFailingReminders();
   FindEndlessWaits();
 }
 
@@ -337,7 +355,8 @@ std::vector<OpenWorkflow> Performance::ListWorkflows() {
 
 void Performance::FindStuckWorkflows(const std::vector<OpenWorkflow>& open) {
   for (const OpenWorkflow& workflow : open) {
-    if (workflow.stuck) Find(Finding::kAtEnd, absl::StrCat(kStuck, ": ", workflow.ToString()));
+    if (workflow.stuck)
+      Find(Finding::kAtEnd, absl::StrCat(kStuck, ": ", workflow.ToString()), kCureOfStuck);
   }
 }
 
@@ -372,6 +391,25 @@ void Performance::FindEndlessWaits() {
                       "wait:\n  fuzzer.Allow(\"",
                       what, "\");"));
   }
+}
+
+// A reminder may fail for a while, as long as an action can still mend the cause.
+void Performance::OnReminded(const Doer& by, const kj::Exception* error) {
+  if (error == nullptr) {
+    reminder_failures_.erase({by.name, by.place});
+    return;
+  }
+  if (++reminder_failures_[{by.name, by.place}] < kFailuresOfReminder || !has_ended_) return;
+  const std::string what = by.place + " keeps failing";
+  Find(Finding::kAtEnd, absl::StrCat(what, " on ", by.name, ": ", watch_.Readable(*error)),
+       "\nAll faults and actions are over, and troupe retries it for ever. Catch the error in "
+       "OnReminder(), or mend its cause in AtEnd()." +
+           HowToAccept(what));
+}
+
+// Gives each reminder that has failed the time for kFailuresOfReminder attempts.
+void Performance::AwaitFailingReminders() {
+  RunUntil([this] { return reminder_failures_.empty(); }, absl::Seconds(5));
 }
 
 // ---- Updates
@@ -463,13 +501,27 @@ void Performance::ReadLog() {
     }
     // During an update, a workflow may be stuck on an old node, and go on once that is updated.
     if (const size_t at = line.find(kStuck); at != line.npos && !last_update_)
-      Find(Finding::kNoticed, WithoutAdviceOnUpdates(line.substr(at)));
+      Find(Finding::kNoticed, WithoutAdviceOnUpdates(line.substr(at)), kCureOfStuck);
     if (absl::StrContains(line, "a turn without a caller failed"))
       retry_by_ = Now() + Supervision().pause_max;
     if (const size_t at = line.find("what="); absl::StrContains(line, "a dead letter is kept"))
-      Find(Finding::kNoticed,
-           "work fails that no caller waits for, and becomes a dead letter: " + line.substr(at));
+      OnDeadLetter(line.substr(at));
   }
+}
+
+// `fields` begins like `what="Account.deposit on Account/bob"`.
+void Performance::OnDeadLetter(const std::string& fields) {
+  const std::string finding = "becomes a dead letter: " + fields;
+  std::string advice = kCureOfUnawaited;
+  if (!absl::StrContains(fields, "has not awaited")) {
+    advice =
+        "\nHandle the error where it is thrown, or let a caller await it. If the sender of a "
+        "one-way call does not mind a declared error, pass {.ignore_declared_errors = true} "
+        "to Tell().";
+  }
+  const size_t key_at = std::min(finding.find(" on "), finding.find('/'));
+  Find(Finding::kNoticed, "work fails that no caller waits for, and " + finding,
+       advice + HowToAccept(finding.substr(0, key_at)));
 }
 
 void Performance::Show(const std::string& line) {
@@ -490,6 +542,14 @@ void Performance::OnError(const std::string& what, const kj::Exception& error) {
   if (errors_.Passes(error)) return;
   Find(Finding::kNoticed, absl::StrCat(what, ": ", errors_.Describe(error)),
        errors_.HowToAllow(error));
+}
+
+// AllowError() does not cover this, because the slip is the missing co_await.
+void Performance::OnUnawaited(const Doer& by, const kj::Exception& error) {
+  errors_.Expect(error);  // If the finding is allowed, the turn's caller may get the error.
+  const std::string what = by.place + " has not awaited a task that has failed";
+  Find(Finding::kNoticed, absl::StrCat(what, ": ", errors_.Describe(error)),
+       kCureOfUnawaited + HowToAccept(what));
 }
 
 void Performance::Find(Finding finding, const std::string& what, const std::string& advice) {

@@ -38,6 +38,8 @@ class Performance {
   std::vector<OpenWorkflow> ListWorkflows();
   void FindStuckWorkflows(const std::vector<OpenWorkflow>& open);
   void FindEndlessWaits();
+  void OnReminded(const Doer& by, const kj::Exception* error);
+  void AwaitFailingReminders();
 
   // ---- Updates
   enum class Direction : uint8_t { kForward, kBack };
@@ -62,6 +64,8 @@ class Performance {
   // Allow() does not look at `advice`.
   void Find(Finding finding, const std::string& what, const std::string& advice = "");
   void OnError(const std::string& what, const kj::Exception& error);
+  void OnUnawaited(const Doer& by, const kj::Exception& error);
+  void OnDeadLetter(const std::string& fields);
 
   sim::Cluster& cluster() { return harness_.cluster(); }
   absl::Time Now() { return watch_.now(); }
@@ -83,6 +87,9 @@ class Performance {
   std::vector<const Harness::Program*> programs_;   // One for each version.
   std::array<size_t, kFuzzedNodes> versions_ = {};  // Each node's place in `programs_`.
   std::optional<Direction> last_update_;
+  // How often each reminder has failed in a row, by its actor and place.
+  std::map<std::pair<std::string, std::string>, size_t> reminder_failures_;
+  bool has_ended_ = false;  // AtEnd() has run, so nothing will mend the cause of a failure.
   absl::Time long_chain_at_ =
       absl::InfinitePast();  // The last turn of a chain that may be endless.
   bool listing_ = false;     // The story leaves out the run's own calls.

@@ -32,6 +32,7 @@ struct Self final : Suspect::Actor, WithReminders {
     std::function<void(Self&, int64_t)> added;
     std::function<void(Self&)> activate, remind, load;
     std::function<void(const Self&)> save;
+    std::function<Task<void>(Self&)> remind_and_wait;
     std::function<Task<void>(Workflow&, Other)> work;
     bool look_adds;
   };
@@ -52,12 +53,16 @@ struct Self final : Suspect::Actor, WithReminders {
     if (code.added) code.added(*this, n);
     co_return;
   }
+  Task<void> Refuse() override { throw TooMuch::Error({.by = 1}); }
   static Task<void> Work(Workflow& flow, Other other) { return code.work(flow, other); }
   Task<void> OnActivate() override {
     if (code.activate) code.activate(*this);
     co_return;
   }
-  Task<void> OnReminder(const DueReminder&) override { co_return code.remind(*this); }
+  Task<void> OnReminder(const DueReminder&) override {
+    if (code.remind) code.remind(*this);
+    if (code.remind_and_wait) co_await code.remind_and_wait(*this);
+  }
   void Save(SuspectState::Builder out) const override {
     if (code.save) code.save(*this);
     auto state = state_;
@@ -496,7 +501,188 @@ TEST_F(FuzzerTest, FindsFailuresThatNoCallerSees) {
   code.remind = [](Self&) { throw std::runtime_error("no address"); };
   EXPECT_THAT(Search(), HasSubstr(std::string("reminder \"bill\" of Suspect") + kNotAllowed));
   more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no address"); };
-  EXPECT_THAT(Search(), AllOf(HasSubstr("actor suspended"), HasSubstr("no address")));
+  EXPECT_THAT(Search(), AllOf(HasSubstr("keeps failing"), HasSubstr("no address")));
+  code = {};
+  code.activate = [](Self& self) {
+    self.timer = self.context().StartTimer({.after = absl::Milliseconds(1)},
+                                           []() -> void { throw Error("no address"); });
+  };
+  type_options_.supervision.failures_max = 1;
+  EXPECT_THAT(Search({.steps = 4}), AllOf(HasSubstr("actor suspended"), HasSubstr("no address")));
+}
+
+// ---- Slips
+
+constexpr FuzzerOptions kFewSteps = {.seeds = 5, .steps = 6};
+constexpr char kUnawaited[] = "Suspect.act has not awaited a task that has failed";
+
+TEST_F(FuzzerTest, FindsAFailedCallThatWasDroppedOrKept) {
+  const auto is_report = AllOf(HasSubstr(std::string(kUnawaited) + ": TooMuch"),
+                               HasSubstr("Keep each task, and co_await it"),
+                               HasSubstr(std::string("Allow(\"") + kUnawaited + "\")"));
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    (void)self.Sink().Refuse();
+    co_return 0;
+  };
+  EXPECT_THAT(Search(kFewSteps), is_report);
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    auto refused = self.Sink().Refuse();
+    co_await self.Sink().Add(1);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(kFewSteps), is_report);
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    auto refused = self.Sink().Refuse();
+    co_await self.Sink().Add(1);
+    const auto outcome = co_await Settled(refused);
+    co_return outcome.ok();
+  };
+  EXPECT_EQ(Search(kFewSteps), "");
+}
+
+TEST_F(FuzzerTest, FindsAFailedHelperAndADroppedTransaction) {
+  code.act = [](Self&, Other, int64_t) -> Answer {
+    auto helper = []() -> Task<void> { co_await Fail("no paper"); }();
+    co_return 0;
+  };
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no paper"); };
+  EXPECT_THAT(Search(kFewSteps), HasSubstr(std::string(kUnawaited) + ": no paper"));
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    (void)Transact(self.context(), [](Transaction& tx) { return tx.Get<Suspect>("left").Add(1); });
+    co_return 0;
+  };
+  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr(kUnawaited), HasSubstr("was dropped")));
+}
+
+TEST_F(FuzzerTest, LetsAnAllowedUnawaitedErrorEndAsOnANode) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    auto refused = self.Sink().Refuse();
+    co_await self.context().Sleep(absl::Milliseconds(200));
+    co_return self.state_.value += n;
+  };
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.Allow(kUnawaited);
+    fuzzer.Always<SuspectState>([](auto state) { EXPECT_EQ(state.value, 0); });
+  };
+  EXPECT_EQ(Search(kFewSteps), "");
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    auto refused = self.Sink().Refuse();
+    co_await self.Sink().Add(0);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr("dead letter: what=\"Suspect.refuse on"),
+                                       HasSubstr("Keep each task, and co_await it")));
+}
+
+TEST_F(FuzzerTest, FindsAMethodThatFailsForAnUnawaitedErrorInItsTransaction) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    auto moved = Transact(self.context(), [](Transaction& tx) -> Task<void> {
+      auto refused = tx.Get<Suspect>("left").Add(13);
+      co_await tx.Get<Suspect>("right").Add(1);
+    });
+    co_await moved;
+    co_return 0;
+  };
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow(std::string("Suspect.add") + kNotAllowed); };
+  EXPECT_THAT(Search(kFewSteps), HasSubstr(std::string("Suspect.act") + kNotAllowed + "bad luck"));
+}
+
+TEST_F(FuzzerTest, FindsADeclaredErrorOfAOneWayCallUnlessItIsIgnoredOrAllowed) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    self.context().Tell(self.Sink()).Refuse();
+    co_return 0;
+  };
+  EXPECT_THAT(Search(kFewSteps),
+              AllOf(HasSubstr("TooMuch"), HasSubstr("{.ignore_declared_errors = true}"),
+                    HasSubstr(R"(fuzzer.Allow("becomes a dead letter: what=\"Suspect.refuse");)")));
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow("becomes a dead letter: what=\"Suspect.refuse"); };
+  EXPECT_EQ(Search(kFewSteps), "");
+  more = nullptr;
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    self.context().Tell(self.Sink(), {.ignore_declared_errors = true}).Refuse();
+    co_return 0;
+  };
+  EXPECT_EQ(Search(kFewSteps), "");
+}
+
+TEST_F(FuzzerTest, FindsAnOrdinaryCallInATransactionThoughItsErrorIsCaught) {
+  std::function<Task<void>(Self&)> body;
+  code.act = [&body](Self& self, Other, int64_t) -> Answer {
+    auto moved = Transact(self.context(), [&](Transaction&) { return body(self); });
+    const auto outcome = co_await Settled(moved);
+    co_return outcome.ok();
+  };
+  body = [](Self& self) { return self.Sink().Add(1); };
+  EXPECT_THAT(
+      Search(kFewSteps),
+      AllOf(HasSubstr("Suspect.act calls Suspect/sink0.add(n = 1) outside of its transaction"),
+            HasSubstr("call actors by tx.Get()")));
+  body = [](Self& self) -> Task<void> { co_return self.context().Tell(self.Sink()).Add(1); };
+  EXPECT_THAT(Search(kFewSteps),
+              AllOf(HasSubstr("outside of its transaction"), HasSubstr("cannot use Tell()")));
+  body = [](Self& self) -> Task<void> { co_await self.Sink().Look(); };
+  EXPECT_EQ(Search(kFewSteps), "");
+}
+
+TEST_F(FuzzerTest, FindsAWorkflowThatABugHasMadeStuck) {
+  code.work = [](Workflow& flow, Other) -> Task<void> {
+    co_await flow.Sleep(absl::Minutes(1));
+    throw std::length_error("no paper");
+  };
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no paper"); };
+  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr("a workflow is stuck"), HasSubstr("no paper"),
+                                       HasSubstr("let it throw a troupe::Error")));
+}
+
+TEST_F(FuzzerTest, FindsAReminderThatKeepsFailingUnlessItsCauseIsMended) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    SetReminder(self.context(), "bill", {.after = absl::Seconds(1)});
+    co_return 0;
+  };
+  code.remind_and_wait = [](Self& self) -> Task<void> {
+    const int64_t funds = co_await self.Sink().Look();
+    if (funds == 0) co_await self.Sink().Refuse();
+  };
+  const std::string report = Search(kFewSteps);
+  EXPECT_THAT(report, AllOf(HasSubstr("reminder \"bill\" of Suspect keeps failing on Suspect/k"),
+                            HasSubstr("TooMuch"), HasSubstr("Catch the error in OnReminder()"),
+                            HasSubstr(R"(Allow("reminder \"bill\" of Suspect keeps failing"))")));
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow("reminder \"bill\" of Suspect keeps failing"); };
+  EXPECT_EQ(Search(kFewSteps), "");
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AtEnd([](Scenario& scenario) { return scenario.Get<Suspect>("sink0").Add(1); });
+  };
+  EXPECT_EQ(Search(kFewSteps), "");
+}
+
+TEST_F(FuzzerTest, NamesNoPlaceForAnErrorThatHasOnlyMarks) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    co_await self.Sink().Add(1);
+    co_return 0;
+  };
+  code.added = [](Self&, int64_t) { throw std::out_of_range("no shelf"); };
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow(std::string("Suspect.add") + kNotAllowed); };
+  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr(std::string("Suspect.act") + kNotAllowed),
+                                       Not(HasSubstr("thrown at"))));
+}
+
+TEST_F(FuzzerTest, AHarnessFailsAMethodForItsUnawaitedErrorAlsoAfterADelay) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    auto helper = []() -> Task<void> { co_await Fail("no paper"); }();
+    co_return self.state_.value += n;
+  };
+  Harness harness;
+  harness.Host<Self>();
+  const Other suspect = harness.Get<Suspect>("k0");
+  EXPECT_THAT(harness.Fails(suspect.Act(suspect, 1)), HasSubstr("no paper"));
+  harness.NextCall(suspect).Waits(absl::Seconds(1));
+  EXPECT_THAT(harness.Fails(suspect.Act(suspect, 1)), HasSubstr("no paper"));
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    (void)self.Sink().Refuse();
+    co_return self.state_.value += n;
+  };
+  EXPECT_THAT(harness.Fails(suspect.Act(suspect, 1)), HasSubstr("TooMuch"));
+  EXPECT_EQ(harness.Await(suspect.Look()), 0);
 }
 
 // ---- Conditions

@@ -10,6 +10,7 @@ interface Suspect $Troupe.actor(state = "SuspectState") {
   work @3 (id :Text, other :Suspect) -> () $Troupe.workflow;
   approve @4 (id :Text) -> () $Troupe.signal;
   reject @5 (id :Text) -> () $Troupe.signal;
+  refuse @6 () -> () $Troupe.throws(["TooMuch"]);
 }
 struct SuspectState {
   value @0 :Int64;
