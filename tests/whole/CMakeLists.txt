@@ -70,3 +70,8 @@ add_executable(make_corpus EXCLUDE_FROM_ALL make_corpus.cc)
 target_link_libraries(make_corpus PRIVATE troupe::all troupe_test_actors troupe_flags)
 target_precompile_headers(make_corpus REUSE_FROM troupe_precompiled)
 target_include_directories(make_corpus PRIVATE ${PROJECT_SOURCE_DIR}/tests/fuzz)
+
+# A service's whole life, by seed (docs/simulation.md).
+file(GLOB sources CONFIGURE_DEPENDS life/*.cc)
+troupe_test(whole_life_test SOURCES ${sources} DEPENDS troupe::sim troupe::all TIMEOUT 600)
+troupe_schema(whole_life_test life/life.capnp)

@@ -1,0 +1,142 @@
+// A service's whole life: payments in every way, with slips in their code, bad builds, faults and
+// an operator. Each cent must be where the ledger says, or be named in a record that `status`
+// shows. After the operator's repairs, the books must balance. See docs/simulation.md.
+#include <gtest/gtest.h>
+
+#include <iostream>
+
+#include "absl/strings/str_cat.h"
+#include "customers.h"
+#include "operator.h"
+#include "seeds.h"
+#include "service.h"
+#include "troupe/runtime/fail.h"
+
+namespace troupe::life {
+namespace {
+
+constexpr int kSeasons = 2;
+constexpr int kPaymentsOfSeason = 120;
+constexpr absl::Duration kBetweenPayments = absl::Milliseconds(100);
+// Looking at an actor keeps it from expiring, so nobody looks for this long after the faults.
+constexpr absl::Duration kUnwatched = 3 * kExpiry;
+// Work that fails must be in a record within this time. A compensation is given up after 15 s, and
+// may first wait as long for its step.
+constexpr absl::Duration kShownWithin = absl::Minutes(2);
+// A reminder that has failed for the time above may pause for about as long.
+constexpr absl::Duration kRepairedWithin = absl::Minutes(6);
+
+const Registry& WithService(Registry& registry, Outside& outside) {
+  HostService(registry, outside);
+  return registry;
+}
+
+class Life {
+ public:
+  explicit Life(uint64_t seed)
+      : random_(seed),
+        cluster_({.seed = seed, .config = {.shards = 6}, .on_disk = true},
+                 WithService(registry_, outside_)) {}
+
+  // Returns what has gone wrong, or an empty text.
+  std::string Live() {
+    for (uint64_t number = 0; number < kAccounts; ++number)
+      cluster_.Await(client_.Get<Account>(AccountKey(number)).Open());
+    for (int season = 0; season < kSeasons; ++season) {
+      Trade();
+      cluster_.Run(kUnwatched);
+      if (!cluster_.AwaitStable()) return "the cluster does not heal:\n" + cluster_.Describe();
+      std::string wrong = Audit(Phase::kTroubled);
+      if (!wrong.empty()) return wrong;
+      outside_.EndTroubles();
+      customers_.ApproveAll();
+      wrong = Audit(Phase::kRepairing);
+      if (!wrong.empty()) return wrong;
+    }
+    return "";
+  }
+
+ private:
+  enum class Phase : uint8_t { kTroubled, kRepairing };
+
+  // The troubles that it chooses last stay.
+  void Trade() {
+    outside_.ChangeTroubles();
+    for (int i = 0; i < kPaymentsOfSeason; ++i) {
+      customers_.BeginPayment();
+      if (random_.Chance(0.06)) outside_.ChangeTroubles();
+      if (random_.Chance(0.04)) operator_.BeginHastyRepair();
+      if (random_.Chance(0.15) && !is_struck_ && cluster_.stable()) Strike();
+      cluster_.Run(kBetweenPayments);
+    }
+  }
+
+  // Only one node is away at a time, so no data may be lost.
+  void Strike() {
+    const std::string node = cluster_.names()[random_.Below(cluster_.names().size())];
+    const bool kills = random_.Chance(0.6);
+    kills ? cluster_.Kill(node, SimDiskAfter::kKeep) : cluster_.Isolate(node);
+    is_struck_ = true;
+    cluster_.world().After(absl::Milliseconds(random_.Below(2000)), [this, node, kills] {
+      kills ? cluster_.Restart(node) : cluster_.Heal();
+      is_struck_ = false;
+    });
+  }
+
+  // Looks again and again, because work may still be on its way to its end, or into a record.
+  std::string Audit(Phase phase) {
+    const bool repairs = phase == Phase::kRepairing;
+    const absl::Time end = cluster_.world().Now() + (repairs ? kRepairedWithin : kShownWithin);
+    std::string wrong;
+    for (; cluster_.world().Now() < end; cluster_.Run(absl::Seconds(4))) {
+      const std::optional<Survey> survey = operator_.Look(wrong);
+      if (!survey) continue;
+      if (wrong = FindMadeMoney(*survey); !wrong.empty()) return "money was made:\n" + wrong;
+      wrong = repairs ? FindImbalance(*survey) : FindUnseenMoney(*survey);
+      if (wrong.empty()) {
+        if (!repairs) PrintRecords(*survey);
+        return "";
+      }
+      wrong = absl::StrCat(repairs ? "the books do not balance after all repairs:\n"
+                                   : "no record names these cents:\n",
+                           wrong, survey->status);
+      if (repairs) operator_.Mend(*survey);
+    }
+    return wrong;
+  }
+
+  static void PrintRecords(const Survey& survey) {
+    std::cout << survey.ledger.size() << " payments, " << survey.dead_letters.size()
+              << " dead letters, " << survey.paused_runs.size() << " paused runs, "
+              << survey.stuck.size() << " stuck workflows, " << survey.suspended.size()
+              << " suspended actors, " << survey.failing_reminders << " failing reminders, "
+              << survey.failing_steps << " failing steps\n";
+  }
+
+  Random random_;
+  Outside outside_{random_.Fork("outside")};
+  Ledger ledger_;
+  Registry registry_;
+  sim::Cluster cluster_;
+  Client& client_ = cluster_.AddClient("customers");
+  Operator operator_{cluster_, ledger_, outside_, random_.Fork("operator")};
+  Customers customers_{client_, ledger_, outside_, random_.Fork("customers")};
+  bool is_struck_ = false;
+};
+
+class LifeTest : public ::testing::TestWithParam<uint64_t> {};
+
+TEST_P(LifeTest, EachCentIsWhereTheLedgerSaysOrInARecord) {
+  SCOPED_TRACE(absl::StrCat("To repeat it: TROUPE_SEEDS=", GetParam(), " ", program_invocation_name,
+                            ", and TROUPE_SIM_TRACE=1 for the logs of the nodes"));
+  std::string wrong;
+  KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { wrong = Life(GetParam()).Live(); }))
+    wrong = Words(*error);
+  EXPECT_TRUE(wrong.empty()) << wrong;
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(6, 100))),
+                         ::testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace troupe::life
