@@ -343,14 +343,14 @@ TEST_P(OneRunTest, AnErrorAfterAnEffectIsKeptUnlessTheClientHearsIt) {
   EXPECT_TRUE(HasLogged("a method has thrown after an effect"));
 }
 
-TEST_P(OneRunTest, DeadLettersAreErasedWithTheirActor) {
+TEST_P(OneRunTest, ADeadLetterOutlivesItsActorsOwnErasure) {
   StartAnew();
   Tell([](ActorContext&) -> Task<void> { co_await Fail("a bad build"); });
   ASSERT_TRUE(cluster_->RunUntil([this] { return Logged(Letter::Kind::kDead) == 1; }));
   strings_.other = [](ActorContext& context) -> Task<void> { co_return context.Erase(); };
   cluster_->Await(PuppetAt("{s}").Other());
   cluster_->Run(absl::Seconds(1));
-  EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 1u);
 }
 
 // ---- Cycles
