@@ -5,4 +5,4 @@ troupe_module(workflows MODULES fetch metrics state_map ROOMS . run
     actors/calls/part_method.h actors/channels/held_letter.h actors/channels/letter.h
     actors/channels/notes.h actors/names/workflow_ids.h actors/node/status_of_node.h
     actors/schemas/secrets.h runtime/deferred.h runtime/handoff.h runtime/program_build.h
-    runtime/recycled_promise.h state_map/tree/page_tree.h)
+    state_map/tree/page_tree.h)
