@@ -14,6 +14,7 @@
 #include "troupe/actors/worker/arrivals.h"
 #include "troupe/actors/worker/top_entry.h"
 #include "troupe/membership/membership.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
