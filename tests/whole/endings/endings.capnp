@@ -5,7 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::endings");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Jobs $Troupe.actor {
+interface Jobs $Troupe.actor() {
   job @0 () -> () $Troupe.throws(["Declined"]);
 }
 
@@ -25,7 +25,7 @@ interface Till $Troupe.actor(state = "TillState") {
 }
 struct TillState { cents @0 :Int64; }
 
-interface Scales $Troupe.actor {
+interface Scales $Troupe.actor() {
   # For a pool. Both methods throw Declined.
   declared @0 () -> () $Troupe.throws(["Declined"]);
   undeclared @1 () -> ();

@@ -90,13 +90,15 @@ class EndingsFixture : public ::testing::Test {
   };
 
   void Start(ActorTypeOptions hands = {}) {
-    registry_.Host<HandActor>([this] { return kj::heap<HandActor>(script_); }, std::move(hands));
-    registry_.Host<TillActor>([this] { return kj::heap<TillActor>(script_); });
+    registry_.Host<HandActor>([this] { return std::make_unique<HandActor>(script_); },
+                              std::move(hands));
+    registry_.Host<TillActor>([this] { return std::make_unique<TillActor>(script_); });
     registry_.Host<ScalesActor>();
     registry_.Host<Topic>();
     cluster_ =
         std::make_unique<sim::Cluster>(sim::ClusterOptions{.config = {.shards = 8}}, registry_);
     client_ = &cluster_->AddClient("client");
+    operator_ = &cluster_->AddClient("operator");
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
 
@@ -113,10 +115,10 @@ class EndingsFixture : public ::testing::Test {
   // The result is filled in while time passes.
   const Answer& Begin(Task<void> call) {
     Answer& answer = *answers_.emplace_back(std::make_unique<Answer>());
-    const auto fail = [&answer](kj::Exception&& error) { answer.error.emplace(kj::mv(error)); };
+    auto fail = [&answer](kj::Exception&& error) { answer.error.emplace(kj::mv(error)); };
     calls_.push_back(kj::mv(call)
                          .AsPromise()
-                         .catch_(fail)
+                         .catch_(kj::mv(fail))
                          .then([&answer] { answer.has_come = true; })
                          .eagerlyEvaluate(nullptr));
     return answer;
@@ -163,6 +165,7 @@ class EndingsFixture : public ::testing::Test {
   Registry registry_;
   std::unique_ptr<sim::Cluster> cluster_;
   Client* client_ = nullptr;
+  Client* operator_ = nullptr;  // Its calls do not wait behind those of `client_`.
 
  private:
   std::vector<std::unique_ptr<Answer>> answers_;

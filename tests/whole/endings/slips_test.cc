@@ -41,7 +41,7 @@ TEST_F(SlipsTest, AnUnawaitedCallAfterAnEffectCanBeRetriedAfterAFailover) {
   EXPECT_EQ(JobsDone(), 1u);
   const auto dead = DeadLetters();
   ASSERT_THAT(dead, SizeIs(1));
-  EXPECT_EQ(dead[0].what, "Till.take on Till/ann, which Hand.job on Hand/hand has not awaited");
+  EXPECT_EQ(dead[0].what, "Till.take on Till/ann, which Jobs.job on Hand/hand has not awaited");
   EXPECT_EQ(dead[0].type, capnp::typeId<Till>());
   EXPECT_THAT(dead[0].trouble, HasSubstr("Declined"));
   cluster_->Await(TheTill("ann").Put(7));
@@ -165,7 +165,7 @@ TEST_F(SlipsTest, ADeadLetterOutlivesItsActorsOwnErasureButNotAnOperators) {
   });
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(DeadLetters(), SizeIs(1));
-  cluster_->Await(Actors(*client_).Erase<Till>("ann"));
+  cluster_->Await(ActorQueries(*client_).Erase<Till>("ann"));
   EXPECT_THAT(DeadLetters(), IsEmpty());
 }
 

@@ -116,7 +116,8 @@ class EndingsTable : public EndingsFixture,
 
   void Befall() {
     if (trouble_ == Trouble::kLossOfNode) KillNodeOf(TheHand());
-    if (trouble_ == Trouble::kErasure) cluster_->Await(Actors(*client_).Erase<Hand>("hand"));
+    if (trouble_ == Trouble::kErasure)
+      cluster_->Await(ActorQueries(*operator_).Erase<Hand>("hand"));
     if (trouble_ != Trouble::kTermination || work_ == Work::kTransaction) return;
     for (const RepairEntry& run : Ask(RepairSubject::kRuns, RepairAction::kList).entries)
       Ask(RepairSubject::kRuns, RepairAction::kEnd, run.id);
