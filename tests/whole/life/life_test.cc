@@ -19,7 +19,7 @@ constexpr int kSeasons = 2;
 constexpr int kPaymentsOfSeason = 120;
 constexpr absl::Duration kBetweenPayments = absl::Milliseconds(100);
 // Looking at an actor keeps it from expiring, so nobody looks for this long after the faults.
-constexpr absl::Duration kUnwatched = 3 * kExpiry;
+const absl::Duration kUnwatched = 3 * kExpiry;
 // Work that fails must be in a record within this time. A compensation is given up after 15 s, and
 // may first wait as long for its step.
 constexpr absl::Duration kShownWithin = absl::Minutes(2);

@@ -72,9 +72,12 @@ std::optional<Survey> Operator::Look(std::string& why_not) {
 }
 
 void Operator::ListWorkflows(const std::string& key, Survey& survey) {
-  for (const auto& workflow : cluster_.Await(client_.Get<Order>(key).ListWorkflows())) {
-    if (workflow.status == WorkflowStatus::RUNNING) survey.running[key] = workflow.detail;
-    if (workflow.status == WorkflowStatus::STUCK) survey.stuck[key] = workflow.detail;
+  const auto listed = cluster_.Await(client_.Get<Order>(key).ListWorkflows());
+  for (const auto workflow : listed.getWorkflows()) {
+    if (workflow.getStatus() == WorkflowStatus::RUNNING)
+      survey.running[key] = workflow.getDetail().cStr();
+    if (workflow.getStatus() == WorkflowStatus::STUCK)
+      survey.stuck[key] = workflow.getDetail().cStr();
   }
 }
 
