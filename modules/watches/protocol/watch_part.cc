@@ -57,6 +57,10 @@ class WatchPart final : public DeepPart {
   WakeTime NextWake() const override {
     return row_.Get().HasDue() ? WakeTime::AtOnce() : WakeTime();
   }
+  // A watch stands for the work that OnNotice() will do. Being watched is no work.
+  bool HasOpenWork() const override {
+    return !row_.Get().empty() && !row_.Get().snapshot()->watched.empty();
+  }
   void Wake(absl::Time, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
   Names names() const override { return {"a notice", "OnNotice"}; }

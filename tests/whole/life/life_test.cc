@@ -138,5 +138,20 @@ TEST_P(LifeTest, EachCentIsWhereTheLedgerSaysOrInARecord) {
 INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(6, 100))),
                          ::testing::PrintToStringParamName());
 
+// Each clerk waits up to 10 s for its notice, and gets no call meanwhile.
+TEST(Clerk, DoesNotExpireWhileItWatches) {
+  Outside outside(Random(1));
+  Registry registry;
+  sim::Cluster cluster({.nodes = {"a"}, .config = {.shards = 2}}, WithService(registry, outside));
+  Client& client = cluster.AddClient("customers");
+  constexpr size_t kClerks = 30;
+  for (size_t i = 0; i < kClerks; ++i) {
+    const Payment::Value payment{absl::StrCat("#", i), Way::NOTICE, "payer", "payee", 1};
+    cluster.Await(client.Get<Clerk>(payment.name).Pay(payment));
+  }
+  cluster.Run(kUnwatched);
+  EXPECT_EQ(cluster.Await(client.Get<Account>("payee").Show()).size(), kClerks);
+}
+
 }  // namespace
 }  // namespace troupe::life
