@@ -53,6 +53,7 @@ interface Account extends(Bookings) $Troupe.actor(state = "AccountState") {
   open @0 () -> ();  # Subscribes to the topic whose name is its key.
   send @1 (payment :Payment) -> () $Troupe.throws(["Refused"]);  # Debits, and tells the payee.
   show @2 () -> (bookings :List(Booking)) $Troupe.readOnly;
+  revoke @3 (payment :Text) -> () $Troupe.throws(["Refused"]);  # Undoes what it has of a payment.
 }
 struct AccountState { bookings @0 :List(Booking); }
 struct Booking {

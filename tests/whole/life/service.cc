@@ -33,6 +33,12 @@ class AccountActor final : public Account::Actor {
     context().Tell<Account>(payment.payee).Book(payment.name, payment.cents);
     co_return Add(payment.name, -payment.cents);
   }
+  Task<void> Revoke(std::string payment) override {
+    int64_t cents = 0;
+    for (const Booking::Value& booking : state_.bookings)
+      cents += booking.payment == payment ? booking.cents : 0;
+    co_return Add(payment, -cents);
+  }
   Task<std::vector<Booking::Value>> Show() const override { co_return state_.bookings; }
 
   // Books before it checks, so troupe must undo that.
@@ -203,7 +209,9 @@ class OrderActor final : public Order::Actor {
   }
   static Task<void> Deliver(Workflow& flow, Payment::Value payment) {
     co_await flow.Sleep(kUnderWay);
-    co_await Book(flow, payment.payee, payment.name, payment.cents);
+    const Account::Ref payee = flow.Get<Account>(payment.payee);
+    co_await flow.Undoable(payee.Book(payment.name, payment.cents),
+                           flow.Later(payee).Revoke(payment.name));
     flow.Use<Outside>().MeetBug(Site::kWorkflow, flow.key());
     co_await flow.Sleep(kUnderWay);
   }
@@ -220,9 +228,11 @@ class OrderActor final : public Order::Actor {
     if (PaysTheProvider(payment.way)) return PayOut(flow, payment);
     if (payment.way != Way::ORDER_BY_CHILD)
       return Book(flow, payment.payee, payment.name, payment.cents);
+    // If the child gives up its compensation, this one runs, and an operator may retry the child's.
+    // So both undo only what is there.
     auto delivered = flow.Get<Order>(KeyOfChild(payment.name)).Deliver(flow.id(), payment).Result();
     const Account::Ref payee = flow.Later(flow.Get<Account>(payment.payee));
-    return flow.Undoable(kj::mv(delivered), payee.Book(payment.name, -payment.cents));
+    return flow.Undoable(kj::mv(delivered), payee.Revoke(payment.name));
   }
   // `payment` must outlive the task.
   static Task<void> PayOut(Workflow& flow, const Payment::Value& payment) {
