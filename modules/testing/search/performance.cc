@@ -509,7 +509,7 @@ void Performance::ReadLog() {
   }
 }
 
-// `fields` begins like `what="Account.deposit on Account/bob"`.
+// `fields` begins like "what=Account.deposit on Account/bob".
 void Performance::OnDeadLetter(const std::string& fields) {
   const std::string finding = "becomes a dead letter: " + fields;
   std::string advice = kCureOfUnawaited;

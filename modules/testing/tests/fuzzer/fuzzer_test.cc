@@ -370,10 +370,10 @@ TEST_F(FuzzerTest, FindsErrorsOfTimersWorkflowsAndSave) {
   code = {};
   code.work = [](Workflow& flow, Other) -> Task<void> {
     co_await flow.Sleep(absl::Minutes(1));
-    throw std::length_error("no paper");
+    throw Error("no paper");
   };
-  EXPECT_THAT(Search(few), HasSubstr(std::string("the workflow Suspect.work") + kNotAllowed +
-                                     "std::length_error: no paper"));
+  EXPECT_THAT(Search(few),
+              HasSubstr(std::string("the workflow Suspect.work") + kNotAllowed + "no paper"));
   code = {};
   code.save = [](const Self& self) {
     if (self.state_.value > 5) throw Error("no room");
@@ -501,7 +501,7 @@ TEST_F(FuzzerTest, FindsFailuresThatNoCallerSees) {
   code.remind = [](Self&) { throw std::runtime_error("no address"); };
   EXPECT_THAT(Search(), HasSubstr(std::string("reminder \"bill\" of Suspect") + kNotAllowed));
   more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no address"); };
-  EXPECT_THAT(Search(), AllOf(HasSubstr("keeps failing"), HasSubstr("no address")));
+  EXPECT_THAT(Search({.steps = 4}), AllOf(HasSubstr("keeps failing"), HasSubstr("no address")));
   code = {};
   code.activate = [](Self& self) {
     self.timer = self.context().StartTimer({.after = absl::Milliseconds(1)},
@@ -570,7 +570,7 @@ TEST_F(FuzzerTest, LetsAnAllowedUnawaitedErrorEndAsOnANode) {
     co_await self.Sink().Add(0);
     co_return 0;
   };
-  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr("dead letter: what=\"Suspect.refuse on"),
+  EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr("dead letter: what=Suspect.refuse on"),
                                        HasSubstr("Keep each task, and co_await it")));
 }
 
@@ -594,8 +594,8 @@ TEST_F(FuzzerTest, FindsADeclaredErrorOfAOneWayCallUnlessItIsIgnoredOrAllowed) {
   };
   EXPECT_THAT(Search(kFewSteps),
               AllOf(HasSubstr("TooMuch"), HasSubstr("{.ignore_declared_errors = true}"),
-                    HasSubstr(R"(fuzzer.Allow("becomes a dead letter: what=\"Suspect.refuse");)")));
-  more = [](Fuzzer& fuzzer) { fuzzer.Allow("becomes a dead letter: what=\"Suspect.refuse"); };
+                    HasSubstr(R"(fuzzer.Allow("becomes a dead letter: what=Suspect.refuse");)")));
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow("becomes a dead letter: what=Suspect.refuse"); };
   EXPECT_EQ(Search(kFewSteps), "");
   more = nullptr;
   code.act = [](Self& self, Other, int64_t) -> Answer {
@@ -629,7 +629,6 @@ TEST_F(FuzzerTest, FindsAWorkflowThatABugHasMadeStuck) {
     co_await flow.Sleep(absl::Minutes(1));
     throw std::length_error("no paper");
   };
-  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no paper"); };
   EXPECT_THAT(Search(kFewSteps), AllOf(HasSubstr("a workflow is stuck"), HasSubstr("no paper"),
                                        HasSubstr("let it throw a troupe::Error")));
 }
