@@ -858,6 +858,8 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
       const bool has_effects = end == TurnEnd::kFailedAfterEffect;  // Only the turn of a part can.
       // A retry would repeat the effects, or restart the work that an operator has ended.
       const auto next = dropped || has_effects ? ActorPart::Next::kGoOn : ActorPart::Next::kRetry;
+      const bool is_taken = part != 0 && parts_->OnTurnFailed(part, why, next);
+      if (is_taken && parts_->FindDeep(part) != nullptr) break;  // It has told those who wait.
       if (has_effects && !dropped) {
         self_.shard.KeepDeadLetter(
             {.what = absl::StrCat(self_.NameOfPartTurn(part), " of ", self_.Name()),
@@ -865,8 +867,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
              .effects = journal->DescribeEffects(),
              .actor = self_.id});
       }
-      if (part != 0 && parts_->OnTurnFailed(part, why, next)) break;
-      React(failures_.OnFailedOwnTurn(why, kind, part), why);
+      if (!is_taken) React(failures_.OnFailedOwnTurn(why, kind, part), why);
       break;
     }
   }

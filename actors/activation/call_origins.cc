@@ -311,7 +311,8 @@ void CallOrigins::TryLocal(CallHeader& header) {
 kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface_id,
                                        uint16_t method_id, Payload params,
                                        const SendOptions& options) {
-  const bool may_only_read = kept_.open() ? !kept_.in_run() : kept_.reads > 0;
+  const bool may_only_read =
+      kept_.open() ? !kept_.in_run() && !kept_.turn->tentative : kept_.reads > 0;
   // The callee would refuse a change, too, but only a caller that waits would hear of it.
   if (const auto* change =
           may_only_read ? FindChange(self_, target, interface_id, method_id) : nullptr) {

@@ -171,6 +171,7 @@ void Router::Pump(Lane& lane) {
 bool Router::WaitsForRead(const Call& call) const {
   const Call* earlier = call.earlier_in_lane();
   if (earlier == nullptr || call.lane().owner().is_shared || !IsOrdered(call.header)) return false;
+  if (IsErase(call.header)) return false;  // It is meant to end a read that is stuck.
   while (earlier != nullptr && !IsOrdered(earlier->header)) earlier = earlier->earlier_in_lane();
   if (earlier == nullptr || !earlier->shard) return false;  // An observer's read is not sent again.
   const CallHeader &first = earlier->header, &second = call.header;

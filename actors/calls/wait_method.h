@@ -21,8 +21,8 @@ inline constexpr absl::Duration kDeadlineWithoutWait = absl::Seconds(10);
 
 // A call that waits for the result of a workflow is a long poll, too.
 inline bool IsWait(const CallHeader& call) {
-  return call.interface_id == kActivationInterface ? call.method_id == kWaitMethod
-                                                   : IsResultInterface(call.interface_id);
+  if (call.interface_id == kActivationInterface) return call.method_id == kWaitMethod;
+  return IsResultInterface(call.interface_id) && call.method_id == 0;
 }
 
 }  // namespace troupe

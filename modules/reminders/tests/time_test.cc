@@ -372,16 +372,18 @@ TEST_P(TimeTest, AReminderThatFailsComesAgainUntilItSucceeds) {
   EXPECT_EQ(Look("x").served.size(), 1u);
 }
 
-TEST_P(TimeTest, AReminderThatAlwaysFailsSuspendsAndIsServedOnceItIsResumed) {
+TEST_P(TimeTest, AReminderThatAlwaysFailsBacksOffAndIsServedOnceItCan) {
   HostClerks();
   Start({"a", "b", "c"});
   office_.fails_its_reminders.insert("x");
   Remind("x", absl::Seconds(1), absl::ZeroDuration());
   cluster_->Run(absl::Minutes(2));
-  EXPECT_EQ(office_.failures, 6u);
+  // The pauses double from 100 ms, and each is shortened by up to half.
+  EXPECT_GE(office_.failures, 11u);
+  EXPECT_LE(office_.failures, 12u);
+  EXPECT_EQ(Add("x", 5), 5u);
   office_.fails_its_reminders.clear();
-  Finish(client_->Unsuspend(ClerkId("x"), absl::Seconds(5)));
-  cluster_->Run(absl::Seconds(1));
+  cluster_->Run(absl::Minutes(5));
   EXPECT_EQ(Look("x").served.size(), 1u);
 }
 

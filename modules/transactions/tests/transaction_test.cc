@@ -390,6 +390,7 @@ TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   Wait(Transact(*client_, [&](Transaction& tx) -> Task<void> {
     co_await tx.Get<Purse>("p0").Deposit(1);
     for (int c = 0; c < 6; ++c) {
+      const TaskGroup::Scope not_the_body({});
       auto& other = cluster_->AddClient("other" + std::to_string(c));
       for (int i = 0; i < 250; ++i) {
         others.push_back(other.Get<Purse>("p0").Deposit(0).AsPromise().ignoreResult().catch_(
@@ -398,9 +399,10 @@ TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
     }
     auto pause = After(absl::Seconds(1));
     co_await pause;
-    EXPECT_THAT(
-        ErrorOf(At("p0").Deposit(1).AsPromise().ignoreResult()),
-        AllOf(HasSubstr("the mailbox of Purse/p0 is full"), HasSubstr(" has held it for 1")));
+    auto refused = TaskGroup().Run([this] { return At("p0").Deposit(1); });
+    const auto outcome = co_await Settled(refused);
+    EXPECT_THAT(Words(outcome.error()), AllOf(HasSubstr("the mailbox of Purse/p0 is full"),
+                                              HasSubstr(" has held it for 1")));
     co_await tx.Get<Purse>("p0").Deposit(1);
   }));
   for (auto& other : others) Wait(Task<void>(kj::mv(other)));
