@@ -16,6 +16,7 @@
 #include "troupe/membership/gossip/gossip_keys.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/ops/ops.h"
+#include "troupe/ops/status/status_report.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
@@ -72,11 +73,12 @@ TEST_F(ErrorsTest, OfRemindersNameTheBoundAndWhatCame) {
   EXPECT_THAT(Commit("reminders"), HasSubstr("cancel one before"));
 }
 
-TEST_F(ErrorsTest, OfAReminderThatTheClassCannotServeAreSeenOnceItIsSuspended) {
+TEST_F(ErrorsTest, OfAReminderThatTheClassCannotServeAreInTheStatus) {
   harness_->Await(blunder_.Commit("unserved reminder"));
   harness_->Advance(absl::Seconds(30));
-  EXPECT_THAT(harness_->Fails(blunder_.Take("")),
-              AllOf(HasSubstr("it is tried again after"), HasSubstr("or at once by"),
+  auto asked = troupe::AskForStatus(harness_->client(), "a", absl::Seconds(1));
+  EXPECT_THAT(harness_->cluster().Await(kj::mv(asked)).notice,
+              AllOf(HasSubstr("a reminder of Blunder keeps failing"),
                     HasSubstr("has no OnReminder() for its reminder")));
 }
 
@@ -85,7 +87,8 @@ TEST_F(ErrorsTest, OfANoticeThatTheClassCannotTakeAreSeenOnceItIsSuspended) {
   harness_->Advance(absl::Seconds(30));
   EXPECT_THAT(
       harness_->Fails(blunder_.Take("")),
-      HasSubstr("a notice failed: the actor's class has no OnNotice() for what it watches"));
+      AllOf(HasSubstr("it is tried again after"), HasSubstr("or at once by"),
+            HasSubstr("a notice failed: the actor's class has no OnNotice() for what it watches")));
 }
 
 TEST_F(ErrorsTest, OfWhatIsPartOfATurnSayWhereItWasCalled) {
