@@ -393,7 +393,7 @@ void Performance::FindEndlessWaits() {
   }
 }
 
-// A reminder may fail for a while, as long as an action can still mend the cause.
+// A reminder may fail for a while, as long as an action can still fix the cause.
 void Performance::OnReminded(const Doer& by, const kj::Exception* error) {
   if (error == nullptr) {
     reminder_failures_.erase({by.name, by.place});
@@ -403,7 +403,7 @@ void Performance::OnReminded(const Doer& by, const kj::Exception* error) {
   const std::string what = by.place + " keeps failing";
   Find(Finding::kAtEnd, absl::StrCat(what, " on ", by.name, ": ", watch_.Readable(*error)),
        "\nAll faults and actions are over, and troupe retries it for ever. Catch the error in "
-       "OnReminder(), or mend its cause in AtEnd()." +
+       "OnReminder(), or fix its cause in AtEnd()." +
            HowToAccept(what));
 }
 

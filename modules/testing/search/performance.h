@@ -89,7 +89,7 @@ class Performance {
   std::optional<Direction> last_update_;
   // How often each reminder has failed in a row, by its actor and place.
   std::map<std::pair<std::string, std::string>, size_t> reminder_failures_;
-  bool has_ended_ = false;  // AtEnd() has run, so nothing will mend the cause of a failure.
+  bool has_ended_ = false;  // AtEnd() has run, so nothing will fix the cause of a failure.
   absl::Time long_chain_at_ =
       absl::InfinitePast();  // The last turn of a chain that may be endless.
   bool listing_ = false;     // The story leaves out the run's own calls.
