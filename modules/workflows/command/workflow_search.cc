@@ -74,7 +74,8 @@ class WorkflowSearch {
           asked.push_back(Ask({type, page.actors[i + asked.size()].key}, ""));
         Try([&] { VisitActor({type, page.actors[i].key}, kj::mv(asked.front())); });
       }
-      if (!(query.after = page.next)) return;
+      if (!page.next) return;
+      query.after = page.next;
     }
   }
 

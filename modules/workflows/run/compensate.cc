@@ -18,7 +18,9 @@ Task<void> CallOnce(Steps& steps, std::string arguments, Effect) {
   options.metadata = DecodeEntries(std::get<3>(call));
   auto called = origin->Call(callee, std::get<1>(call), std::get<2>(call),
                              Payload::Own(CopyWords(std::string_view(std::get<4>(call)))), options);
-  const Payload results = co_await called;
+  // A declared error that is thrown no longer says whether its method has had an effect.
+  const auto results = co_await Settled(called);
+  if (!results.ok()) co_await Fail(kj::cp(results.error()));
   if (in.empty()) co_return;
   const auto workflow = recorded::Decode<std::pair<uint64_t, std::string>>(in);
   auto ended = origin->Call(callee, workflow.first, 0, ParamsForResult(workflow.second), options);

@@ -83,7 +83,7 @@ void StartInPlaceOfFailedRun(const Debtor& debtor, const Owed& owed, const LastT
   if (start && start->outcome && start->has_succeeded())
     run = ReadStart(IncomingMessage(PayloadOf(start->outcome->value), {}).Struct()).run;
   if (run.empty()) return dead.effects.push_back("it has started a workflow, which has failed");
-  IncomingMessage sent(PayloadOf(dead.params), {});
+  IncomingMessage sent(PayloadOf(dead.params), Share(debtor.origin));
   OutgoingMessage plain, again;
   capnp::AnyStruct::Reader params = sent.Struct();
   if (IsResultInterface(dead.interface_id)) params = WithoutEndedRun(params, plain);

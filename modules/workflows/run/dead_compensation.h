@@ -39,6 +39,7 @@ struct Debtor {
   const std::string& id;
   const Record& record;
   std::string actor_name;
+  kj::Own<CallOrigin> origin;  // Without one, the refs in parameters could not be copied.
 };
 
 // Returns nothing if the history shows that the compensation has succeeded after all.

@@ -271,8 +271,8 @@ void WorkflowPart::Tell(const ActorId& target, uint64_t interface_id, uint16_t m
 
 void WorkflowPart::KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
                                   std::string error) {
-  const auto dead =
-      DeadLetterOf({histories, id, record, actor.Name()}, owed, std::move(error), Now());
+  const auto dead = DeadLetterOf({histories, id, record, actor.Name(), OriginOfTurns()}, owed,
+                                 std::move(error), Now());
   if (dead) actor.kept.TellPart(actor.id(), kKeepDeadMethod, PackBytes(dead->Encode()));
 }
 
