@@ -10,6 +10,7 @@ namespace troupe {
 class AgencyActor final : public Agency::Actor {
  public:
   static inline std::function<Task<void>(Workflow&, Agency::Ref)> script;
+  static inline std::function<Task<void>(AgencyActor&, std::string)> before_note;  // May be null.
   static Task<std::string> Book(Workflow& flow, Agency::Ref partner, std::string) {
     auto running = script(flow, partner);
     co_await running;
@@ -24,6 +25,7 @@ class AgencyActor final : public Agency::Actor {
  private:
   Task<uint64_t> Note(std::string text) override {
     if (text == "full") throw FullyBooked::Error({.until = 9});
+    if (before_note) co_await before_note(*this, text);
     state_.notes.push_back(text);
     co_return state_.notes.size();
   }

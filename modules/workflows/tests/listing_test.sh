@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # listing_test.sh TROUPE NODE: `troupe actors workflows` lists workflows by their status, also after
-# a kill of their node, and activates only the actors that it shows.
+# a kill of their node, and activates only the actors that it shows. `troupe workflows` retries the
+# stuck ones, or lets them fail.
 set -euo pipefail
 
 command=$1 program=$2
@@ -33,7 +34,7 @@ until_true all_wait
 
 kill -9 "${pids[n1]}"
 wait "${pids[n1]}" 2>/dev/null || true
-start second
+TRIPS_BUG=1 start second
 [[ $(troupe actors count Trip --where '$workflows contains running') == 3 ]]
 lists '' --status stuck
 lists 'Trip/bob 1' --status failed
@@ -49,3 +50,20 @@ until_true lists 'Trip/dan wrong' --status cancelled
 [[ $(troupe actors count Trip --where '$workflows contains stuck') == 0 ]]
 refuses 'type Hotel has no workflows' Hotel
 refuses 'completed, failed, cancelled, got "late"' --status late
+
+for who in ann anna bob cy; do troupe call Trip/$who book '{"id": "bug"}'; done
+until_true lists 'Trip/ann bug Trip/anna bug Trip/bob bug Trip/cy bug' --status stuck
+[[ $(troupe workflows retry 'Trip/an*') == 'retried: 2' ]]
+[[ $(troupe workflows retry Trip/ann other) == 'retried: 0' ]]
+[[ $(troupe workflows fail Trip/ann 2>&1) == *'add --yes to confirm this'* ]]
+[[ $(troupe workflows retry 2>&1) == *'expected retry or fail, then TYPE/KEY'* ]]
+[[ $(troupe workflows fail Trip/ann --yes) == 'failed: 1' ]]
+until_true lists 'Trip/ann bug Trip/bob 1' --status failed
+lists 'Trip/anna bug Trip/bob bug Trip/cy bug' --status stuck
+
+kill -9 "${pids[n1]}"
+wait "${pids[n1]}" 2>/dev/null || true
+start corrected
+troupe workflows retry '*'
+until_true lists '' --status stuck
+until_true lists 'Trip/ann 1 Trip/anna bug Trip/bob bug Trip/cy 1 Trip/cy bug Trip/dan 1' --status running

@@ -1,4 +1,7 @@
 // A node for the tests of `troupe actors workflows` and of the dashboard.
+#include <cstdlib>
+#include <stdexcept>
+
 #include "trips.troupe.h"
 #include "troupe/actors/main.h"
 
@@ -9,6 +12,8 @@ class TripActor final : public Trip::Actor {
     co_await flow.Undoable(hotel.Reserve(), flow.Later(hotel).Release());
     // A step must not use its Workflow, so this one makes it stuck.
     if (flow.id() == "wrong") flow.Step("mistake", [flow = &flow] { flow->Now(); });
+    if (flow.id() == "bug" && std::getenv("TRIPS_BUG") != nullptr)
+      throw std::out_of_range("no room");
     for (uint32_t i = 0; i < nights; ++i) flow.Step("night", [] {});
     const auto decision = co_await flow.Receive<Trip::Decide>(absl::Hours(72));
     if (!decision->approved) throw troupe::Error("rejected");

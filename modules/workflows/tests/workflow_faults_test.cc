@@ -4,6 +4,7 @@
 #include "billing.h"
 #include "exported_actors.h"
 #include "seeds.h"
+#include "troupe/queries/repairs.h"
 
 namespace troupe {
 namespace {
@@ -124,6 +125,51 @@ TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
   for (int round = 0; round < 6; ++round)
     ASSERT_NO_FATAL_FAILURE(WithFault([this] { BookSome(); }));
   ExpectEachStepOnce();
+}
+
+// All workflows pay, and get stuck at a method with a bug. Half of them are terminated, and their
+// dead letters retried. The others go on when the bug is fixed.
+TEST_P(WorkflowFaultsTest, RepeatedCallsAndRetriedCompensationsTakeEffectOnce) {
+  constexpr int kWorkflows = 12;
+  bool has_bug = true;
+  AgencyActor::before_note = [&has_bug](AgencyActor&, std::string text) -> Task<void> {
+    if (has_bug && text.ends_with("shipped")) throw std::out_of_range("no such shelf");
+    co_return;
+  };
+  KJ_DEFER(AgencyActor::before_note = nullptr);
+  script_ = [this](Flow& flow, Agency::Ref partner) -> Task<void> {
+    const std::string id = flow.id();
+    flow.OnFailure(flow.Later(Charge(id + " refund")));
+    co_await flow.Undoable(partner.Note(id + " paid"), flow.Later(partner).Note(id + " undone"));
+    co_await partner.Note(id + " shipped");
+  };
+  Begin();
+  for (int i = 0; i < kWorkflows; ++i) Do(OwnerOf(i).Book(std::to_string(i), At("partner")));
+  int terminated = 0;
+  ASSERT_NO_FATAL_FAILURE(WithFault([&] {
+    for (int i = 0; i < kWorkflows / 4; ++i, ++terminated, ++open_) {
+      auto ended = OwnerOf(terminated).CancelWorkflow(std::to_string(terminated), true);
+      tasks_.add(kj::mv(ended).AsPromise().then([this] { --open_; }));
+      cluster_->Run(absl::Microseconds(1 + random_.Below(20'000)));
+    }
+  }));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return open_ == 0; }, absl::Minutes(2)));
+  cluster_->Run(absl::Seconds(5));
+  const RepairRequest retry{RepairSubject::kDeadLetters, RepairAction::kRetry, "*"};
+  EXPECT_EQ(cluster_->Await(Repair(*client_, retry)).count, 2u * terminated);
+  has_bug = false;
+  ASSERT_NO_FATAL_FAILURE(WithFault([&] { Pass(absl::Minutes(3), absl::Milliseconds(10)); }));
+  cluster_->Run(absl::Seconds(20));
+
+  std::vector<std::string> notes;
+  std::map<std::string, int> refunds;
+  for (int i = 0; i < kWorkflows; ++i) {
+    notes.push_back(absl::StrCat(i, " paid"));
+    notes.push_back(absl::StrCat(i, i < terminated ? " undone" : " shipped"));
+    if (i < terminated) refunds[absl::StrCat(i, " refund")] = 1;
+  }
+  EXPECT_THAT(Notes("partner"), ::testing::UnorderedElementsAreArray(notes));
+  EXPECT_EQ(cashier_->charged, refunds);
 }
 
 // Each plan is cancelled at some moment of its invoice, while a client awaits its end.

@@ -84,15 +84,16 @@ TEST_P(WorkflowTest, ACancellationCompensatesAndATerminationDoesNot) {
 }
 
 TEST_P(WorkflowTest, ACancellationIsNoStdExceptionAndEachLaterWaitThrowsItAgain) {
-  script_ = [](Flow& flow, Agency::Ref partner) -> Task<void> {
+  std::set<int> caught;
+  script_ = [&](Flow& flow, Agency::Ref partner) -> Task<void> {
     for (int month = 0; month < 3; ++month) {
       try {
         co_await flow.Sleep(absl::Hours(1));
         co_await partner.Note("charged");
       } catch (const std::exception&) {
-        Write(flow, "swallowed");
+        ADD_FAILURE() << "the cancellation was swallowed";
       } catch (const Cancelled&) {
-        Write(flow, "caught");
+        caught.insert(month);
       }
     }
   };
@@ -101,7 +102,7 @@ TEST_P(WorkflowTest, ACancellationIsNoStdExceptionAndEachLaterWaitThrowsItAgain)
   Do(At().CancelWorkflow("1"));
   Do(At().CancelWorkflow("1"));
   EXPECT_EQ(StatusOf(), "cancelled: the workflow was cancelled");
-  EXPECT_THAT(Notes(), ElementsAre("caught", "caught", "caught"));
+  EXPECT_THAT(caught, ElementsAre(0, 1, 2));
   EXPECT_THAT(Notes("partner"), IsEmpty());
 }
 
@@ -402,7 +403,9 @@ TEST_P(WorkflowTest, AResultCanBeAwaitedInJson) {
     const TypeSchema::Method& method = *schema->Find(name);
     return calls.Call(schema, method, At().id(), calls.ParamsOf(method, json), {});
   };
-  EXPECT_EQ(cluster_->Await(call("book", R"({"id": "1", "partner": "Agency/partner"})")), "{}");
+  EXPECT_EQ(
+      cluster_->Await(call("book", R"({"id": "1", "partner": "Agency/partner"})")).substr(0, 23),
+      R"({"started":true,"run":")");
   auto result = call("bookResult", R"({"id": "1"})");
   cluster_->Await(call("approve", R"({"id": "1", "text": "yes"})"));
   EXPECT_EQ(cluster_->Await(kj::mv(result)), R"({"receipt":"receipt 1"})");
@@ -462,7 +465,7 @@ TEST_P(WorkflowTest, AStepThatThrowsIsUndoneAlone) {
       try {
         flow.Step("spoil", [](AgencyActor& self) {
           self.state_.notes.clear();
-          throw std::runtime_error("sold out");
+          throw Error("sold out");
         });
       } catch (const Error&) {
         if (i == 7) Write(flow, "after");

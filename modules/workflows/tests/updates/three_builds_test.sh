@@ -41,8 +41,8 @@ check 1 faulty 'workflows of Shop: 1 of 4 fit' \
   'problem: Shop/s, workflow "old3": its code differs from its history: step 1 was call Till.charge'
 check 1 crashing 'workflows of Shop: 2 of 4 fit' \
   'problem: Shop/s, workflow "old1": its code has crashed: the process got SIGABRT' \
-  'problem: Shop/s, workflow "old2": its code differs from its history: step 0 was step "begin"' \
-  'and is now end of the function, by the error: no such price'
+  'problem: Shop/s, workflow "old2": its code has thrown an exception that is no troupe::Error' \
+  'no such price'
 
 deploy faulty
 begin faulty1 faulty2
