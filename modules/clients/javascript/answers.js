@@ -69,6 +69,7 @@ export function errorOf(node, status, text) {
   const error = new TroupeError(detail, kindOf(status, problem), { status });
   if (problem) problems.set(error, problem);
   if (problem?.reason) error.reason = problem.reason;
+  if (problem?.code) error.code = problem.code;
   return error;
 }
 

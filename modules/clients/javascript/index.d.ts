@@ -76,6 +76,17 @@ export interface TopicOptions {
   signal?: AbortSignal;
 }
 
+/** The codes that docs/guide/http.md explains. A newer node may send further ones. */
+export type ErrorCode =
+  | "workflow-unknown"
+  | "workflow-ending"
+  | "workflow-ended"
+  | "workflow-cancelled"
+  | "workflow-running"
+  | "workflow-id-taken"
+  | "terminated"
+  | (string & {});
+
 /** The error of a call. `message` says what went wrong. */
 export class TroupeError extends Error {
   /**
@@ -90,6 +101,8 @@ export class TroupeError extends Error {
   readonly status?: number;
   /** Why a public port has refused, such as `"origin"` or `"expired-token"`. */
   readonly reason?: string;
+  /** Names an error of troupe that a program may have to tell from others. */
+  readonly code?: ErrorCode;
 }
 
 /** The method has failed with an error that its schema declares. */

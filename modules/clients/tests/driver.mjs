@@ -42,8 +42,8 @@ const commands = {
 
 function described(e) {
   if (!(e instanceof troupe.TroupeError)) return { crash: String(e) };
-  const { kind, status, error, value } = e;
-  if (!error || !(e instanceof troupe.declaredError(error))) return { kind, status };
+  const { kind, status, code, error, value } = e;
+  if (!error || !(e instanceof troupe.declaredError(error))) return { kind, status, ...(code && { code }) };
   assert.ok(!(e instanceof troupe.declaredError("Another")));
   return { kind, status, error, value };
 }

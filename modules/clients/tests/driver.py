@@ -85,6 +85,8 @@ async def main():
         except troupe.TroupeError as e:
             kind = next(name for one, name in _KINDS.items() if isinstance(e, one))
             out = {"kind": kind, "status": e.status}
+            if e.code:
+                out["code"] = e.code
             if hasattr(e, "error") and isinstance(e, troupe.declared_error(e.error)):
                 assert not isinstance(e, troupe.declared_error("Another"))
                 out.update(error=e.error, value=tagged(e.value))

@@ -119,6 +119,10 @@ class Cases:
             self.faults("echo", [problem(422, kind="failed", error=name, value=sent)])
             self.assertEqual(self.call("Kinds.echo"), error("failed", 422, error=name, value=value))
 
+    def test_an_error_of_troupe_has_its_code(self):
+        self.faults("echo", [problem(422, code="workflow-ended")])
+        self.assertEqual(self.call("Kinds.echo"), error("failed", 422, code="workflow-ended"))
+
     def test_a_node_sends_a_declared_error(self):
         self.assertEqual(
             self.call("Account.transfer", {"amount": 5}),

@@ -24,6 +24,11 @@ class TroupeError(Exception):
         """Why a public port has refused, such as "bad-token" or "expired-token"."""
         return self._problem.get("reason")
 
+    @property
+    def code(self) -> Optional[str]:
+        """Names an error of troupe, such as "workflow-ended" or "workflow-cancelled"."""
+        return self._problem.get("code")
+
 
 class BadRequest(TroupeError):
     """The call does not fit the schema, or a proxy has refused it. The call had no effect."""
