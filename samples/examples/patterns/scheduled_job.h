@@ -29,8 +29,9 @@ class StockCheckActor final : public StockCheck::Actor, public troupe::WithRemin
     co_return;
   }
   Task<void> OnReminder(const troupe::DueReminder& reminder) override {
-    if (!state_.last_run.empty() &&
-        StatusOfWorkflow(context(), state_.last_run) == troupe::WorkflowStatus::RUNNING) {
+    using enum troupe::WorkflowStatus;
+    const auto last = StatusOfWorkflow(context(), state_.last_run);
+    if (last == RUNNING || last == STUCK || last == ENDING) {
       ++state_.skipped;
       co_return;
     }
