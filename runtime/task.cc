@@ -3,6 +3,7 @@
 #include <array>
 #include <typeinfo>
 
+#include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/fail.h"
 
 namespace troupe::internal {
@@ -13,7 +14,11 @@ AwaitedNode::AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node)
   node_->setSelfPointer(&node_);
 }
 
-AwaitedNode::~AwaitedNode() noexcept {}
+AwaitedNode::~AwaitedNode() noexcept {
+  if (node_.get() == nullptr) return;
+  const CutShort cut;
+  node_ = nullptr;
+}
 
 void AwaitedNode::await_suspend(std::coroutine_handle<>) noexcept {
   frame_.Await(*this);

@@ -19,6 +19,7 @@
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -76,6 +77,14 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   // Sends the call when all changes on which it may depend are safe (P6.6).
   Task<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
+    const TaskGroup::Scope no_group({});  // Nobody needs to await a read (R9).
+    return SendWhenSafe(std::move(header), std::move(params), deadline);
+  }
+
+  bool holds_calls() const { return held_ > 0; }
+
+ private:
+  Task<Payload> SendWhenSafe(CallHeader header, Payload params, absl::Time deadline) {
     const auto alive = kj::addRef(*this);
     kj::Promise<Payload> answer = nullptr;
     {
@@ -95,9 +104,6 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     co_return std::move(outcome.value());
   }
 
-  bool holds_calls() const { return held_ > 0; }
-
- private:
   CallOrigins* calls_;
   size_t held_ = 0;  // The calls that wait in Send(). Later calls must not overtake them.
 };
@@ -369,12 +375,14 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   // A doubtful call keeps its deadline. Otherwise an untrusted caller could make the actor wait for
   // ever, by passing it a ref to a type that nobody hosts.
   const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
-  return JournalOfRun().Call({.key = std::move(key),
-                              .header = std::move(header),
-                              .params = std::move(params),
-                              .deadline = DeadlineOf(options, self_.Now(), nullptr),
-                              .has_own_deadline = has_own_deadline,
-                              .is_effect = is_effect});
+  const bool is_of_module = header.interface_id == kActivationInterface;
+  auto answer = JournalOfRun().Call({.key = std::move(key),
+                                     .header = std::move(header),
+                                     .params = std::move(params),
+                                     .deadline = DeadlineOf(options, self_.Now(), nullptr),
+                                     .has_own_deadline = has_own_deadline,
+                                     .is_effect = is_effect});
+  return is_of_module ? kj::mv(answer) : ReportIfCutShort(kj::mv(answer));
 }
 
 // Makes a read that the journal records, and retries if troupe refuses it. `begun` is the first
@@ -394,6 +402,7 @@ kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, 
   const auto is_refusal = [](const kj::Exception& error) {
     return error.getType() != kj::Exception::Type::FAILED && !IsFromCallee(error);
   };
+  const TaskGroup::Scope no_group({});  // Nobody needs to await a read (R9).
   return JournalOfRun().Make(
       std::move(key),
       {kj::mv(attempt), options.deadline ? nullptr : +is_refusal, Query::Kind::kRead});
@@ -634,6 +643,7 @@ inline void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   };
   if (auto results = Deliver(call, kj::heap<InboundCall>(header, call.params, call.deadline), keep))
     out.later = journal.NoteDirectChange(std::move(key), *std::move(results));
+  KJ_IF_MAYBE (answer, out.later) *answer = ReportIfCutShort(kj::mv(*answer));
 }
 
 }  // namespace troupe

@@ -171,7 +171,6 @@ void Router::Pump(Lane& lane) {
 bool Router::WaitsForRead(const Call& call) const {
   const Call* earlier = call.earlier_in_lane();
   if (earlier == nullptr || call.lane().owner().is_shared || !IsOrdered(call.header)) return false;
-  if (IsErase(call.header)) return false;  // It is meant to end a read that is stuck.
   while (earlier != nullptr && !IsOrdered(earlier->header)) earlier = earlier->earlier_in_lane();
   if (earlier == nullptr || !earlier->shard) return false;  // An observer's read is not sent again.
   const CallHeader &first = earlier->header, &second = call.header;
@@ -180,7 +179,13 @@ bool Router::WaitsForRead(const Call& call) const {
   const auto reads = [this](const CallHeader& header) {
     return header.is_read || header.only_reads || surroundings_.IsReadOnlyMethod(header);
   };
-  return reads(first) && !reads(second);
+  if (!reads(first) || reads(second)) return false;
+  // An erasure is meant to end a read that is stuck, so nothing before it is held back either.
+  const Call* later = &call;
+  for (size_t i = 0; later != nullptr && i < kLaneWindow; ++i, later = later->later_in_lane()) {
+    if (IsErase(later->header)) return false;
+  }
+  return true;
 }
 
 // Sends the first waiting call of the lane, or ends it if it can never be sent. Returns false if

@@ -9,6 +9,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -122,7 +123,8 @@ kj::Promise<Payload> TransactionOrigin::HandToBody(kj::Promise<Payload> answer) 
                               caller.Reject(kj::mv(error), std::move(unawaited));
                             });
   tasks_.add(handed.exclusiveJoin(lost_.addBranch()));
-  return promised.attach(kj::addRef(*this));
+  const TaskGroup::Scope body(body_);
+  return ReportIfCutShort(promised.attach(kj::addRef(*this)));
 }
 
 bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {

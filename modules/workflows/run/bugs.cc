@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/fail.h"
 
 namespace troupe::workflows {
@@ -30,6 +31,7 @@ kj::Exception StepBugs::Explain(const kj::Exception& bug) const {
         "it has not caught a bug of the ", known.step,
         known.may_repeat ? "" : ", which has had an effect and is not repeated", ": ", words)));
   }
+  if (words.ends_with(kCutShort)) return AsBug(Failed(std::string(kCutShort)));
   return AsBug(Failed("its code has thrown an exception that is no troupe::Error: " + words));
 }
 

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/checksums.h"
@@ -901,10 +902,10 @@ kj::Promise<std::string> Execution::Receive(uint64_t signal, std::string_view na
 kj::Promise<std::string> Execution::Perform(std::string name, std::string_view what,
                                             RetryPolicy policy, Attempt attempt) {
   Step step{{.kind = Kind::EFFECT, .checksum = Checksum(0, what), .due = 0}, std::move(name)};
-  return Await(std::move(step), [&](const Taken& taken) {
+  return ReportIfCutShort(Await(std::move(step), [&](const Taken& taken) {
     effects_.Add(taken.number, {taken.step, KeyOfEffect(record_, taken.number, taken.step), policy,
                                 std::move(attempt), !taken.is_new});
-  });
+  }));
 }
 
 std::string Execution::NameOfCall(const ActorId& target, uint64_t interface_id,
@@ -943,7 +944,11 @@ kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_i
     Send(taken.number, awaits_result ? CallNote::Purpose::kResult : CallNote::Purpose::kCall,
          target, interface_id, method_id, params, metadata);
   };
-  return MapResult(Await(std::move(step), send), to_payload);
+  auto answer = MapResult(Await(std::move(step), send), to_payload);
+  const ActorType* const callee = owner_.types().Find(target.type);
+  const MethodInfo* const method = callee ? callee->FindMethod(interface_id, method_id) : nullptr;
+  const bool only_reads = awaits_result || (method != nullptr && method->read_only);
+  return only_reads ? kj::mv(answer) : ReportIfCutShort(kj::mv(answer));
 }
 
 void Execution::Send(uint32_t number, CallNote::Purpose purpose, const ActorId& target,

@@ -48,6 +48,24 @@ TEST_F(WorkflowBugsTest, ABugInAStepIsNoErrorThatTheWorkflowCanCatch) {
   EXPECT_EQ(Ledger(), "paid");
 }
 
+TEST_F(WorkflowBugsTest, ACoroutineThatIsCutShortIsABug) {
+  static constexpr auto kMove = [](Agency::Ref partner) -> Task<void> {
+    co_await partner.Note("debited");
+    co_await partner.Note("credited");
+  };
+  script_ = [this](Flow&, Agency::Ref partner) -> Task<void> {
+    auto moved = kMove(partner);
+    if (!has_bug_) co_await moved;
+  };
+  Book();
+  Pass(30);
+  EXPECT_THAT(StatusOf(), ::testing::AllOf(StartsWith("stuck: "), HasSubstr("await its task")));
+  has_bug_ = false;
+  EXPECT_TRUE(Retry());
+  EXPECT_EQ(StatusOf(), "completed: ");
+  EXPECT_EQ(Ledger(), "debited, credited");
+}
+
 TEST_F(WorkflowBugsTest, ABugInAReplayWaitsAlsoWhileACallIsOpen) {
   has_bug_ = false;
   script_ = [this](Flow& flow, Agency::Ref partner) -> Task<void> {

@@ -73,6 +73,55 @@ TEST_F(SlipsTest, TheErrorOfAnUnawaitedCoroutineCounts) {
   EXPECT_EQ(JobsDone(), 0u);
 }
 
+Task<void> Move(Till::Ref from, Till::Ref to) {
+  co_await from.Put(-5);
+  co_await to.Put(5);
+}
+
+TEST_F(SlipsTest, ACoroutineThatIsCutShortFailsItsTransaction) {
+  EXPECT_THAT(WordsOfTransaction([](ActorContext& context, Transaction& tx) -> Task<void> {
+                auto moved =
+                    Move(tx.Get(context.Get<Till>("ann")), tx.Get(context.Get<Till>("bob")));
+                co_return;
+              }),
+              HasSubstr("a coroutine was dropped while it waited for a change"));
+  EXPECT_EQ(CentsOf("ann"), 0);
+  EXPECT_EQ(CentsOf("bob"), 0);
+}
+
+TEST_F(SlipsTest, ACoroutineThatIsCutShortLeavesADeadLetter) {
+  for (int i = 0; i < 16; ++i) {  // Some of the tills are in the caller's shard.
+    const std::string from = "ann" + std::to_string(i);
+    EXPECT_EQ(WordsOfJob([&from](ActorContext& context) -> Task<void> {
+                auto moved = Move(context.Get<Till>(from), context.Get<Till>("bob"));
+                co_return;
+              }),
+              "no error");
+  }
+  const auto dead = DeadLetters();
+  ASSERT_THAT(dead, SizeIs(16));
+  EXPECT_THAT(dead[0].trouble, HasSubstr("a coroutine was dropped while it waited for a change"));
+}
+
+TEST_F(SlipsTest, ACallWhoseTaskIsDroppedIsNoSlipIfItSucceeds) {
+  EXPECT_EQ(WordsOfJob([](ActorContext& context) -> Task<void> {
+              auto paid = context.Get<Till>("bob").Put(5);
+              co_return;
+            }),
+            "no error");
+  EXPECT_EQ(CentsOf("bob"), 5);
+  EXPECT_THAT(DeadLetters(), IsEmpty());
+}
+
+TEST_F(SlipsTest, NobodyNeedsToAwaitARead) {
+  EXPECT_EQ(WordsOfJob([](ActorContext& context) -> Task<void> {
+              auto spare = context.Get<Till>("ann").WithDeadline(absl::ZeroDuration()).Cents();
+              co_await context.Sleep(absl::Seconds(1));
+            }),
+            "no error");
+  EXPECT_EQ(JobsDone(), 1u);
+}
+
 TEST_F(SlipsTest, AnErrorThatIsHandledDoesNotCount) {
   EXPECT_EQ(WordsOfJob([](ActorContext& context) -> Task<void> {
               auto first = context.Get<Till>("empty").Take(1);
