@@ -107,6 +107,11 @@ export function pathOf(...parts) {
 
 // Returns a part of a path.
 function segment(text) {
+  // Otherwise all callers with such a slip would share the actor "undefined" or "[object Object]".
+  const lacksText = text === undefined || text === null || Number.isNaN(text);
+  if (lacksText || text.toString === Object.prototype.toString) {
+    throw new TypeError(`expected a name or a key, got ${text}`);
+  }
   if (text === "." || text === "..") {
     throw new TypeError(`"${text}" cannot be a name or a key here, because URLs cannot contain it`);
   }

@@ -7,6 +7,9 @@ const latestTime = 8.64e15; // The highest value of a Date. It and its negative 
 const exactMost = 2n ** 53n; // A number would round larger integers.
 export const longIntegers = new Set(["Int64", "UInt64"]); // The names of their components.
 
+// For each Date that a node has sent, its time then and its JSON, which has the nanoseconds.
+const received = new WeakMap();
+
 export class IntegerRangeError extends RangeError {}
 
 export function mayHaveHugeInteger(json) {
@@ -21,12 +24,17 @@ export function toJson(params) {
 }
 
 function written(value, json, name) {
+  // JSON would leave it out, and the method would get the default in place of a missing value.
+  if (value === undefined) {
+    throw new TypeError(`${name}: expected a value, got undefined; null stands for the default`);
+  }
   if (value instanceof Uint8Array) return toBase64(value);
   if (value instanceof Set) return [...value];
   if (value instanceof Map) return objectOf(value, name);
   if (value instanceof Date) {
     // JSON would make it null, which stands for the default.
     if (Number.isNaN(+value)) throw new TypeError(`${name}: expected a valid Date`);
+    if (received.get(value)?.time === +value) return received.get(value).text;
     return Math.abs(value) === latestTime ? String(value * Infinity) : json;
   }
   if (typeof value === "bigint") {
@@ -181,7 +189,9 @@ function dateOf(text) {
   const [, sign, year, rest] = text.match(/^(-?)(\d*)(.*)$/);
   const plain = rest.replace(/(\.\d{3})\d+/, "$1");
   const time = year === "" ? NaN : Date.parse(`${sign || "+"}${year.padStart(6, "0")}${plain}`);
-  return new Date(Number.isNaN(time) ? (sign ? -latestTime : latestTime) : time);
+  const date = new Date(Number.isNaN(time) ? (sign ? -latestTime : latestTime) : time);
+  if (plain !== rest) received.set(date, { time: +date, text });
+  return date;
 }
 
 // Moves the point in the text, because multiplying 1.001 by 1000 would not give 1001.

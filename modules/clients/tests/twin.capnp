@@ -10,6 +10,7 @@ interface Twin $Troupe.actor(state = "TwinState") {
       -> (time :Troupe.Time) $Troupe.readOnly;
   square @3 (of :UInt64, id :UInt64 $Troupe.bigint)
       -> (square :UInt64, ids :List(UInt64) $Troupe.bigint) $Troupe.readOnly;
+  lease @4 (timeout :UInt32) -> (timeout :UInt32) $Troupe.readOnly;
 }
 
 struct TwinState {

@@ -15,6 +15,7 @@ class TwinActor final : public Twin::Actor {
   Task<Twin::SquareReply> Square(uint64_t of, uint64_t id) const override {
     co_return {of * of, {1, id}};
   }
+  Task<uint32_t> Lease(uint32_t timeout) const override { co_return timeout; }
 };
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<TwinActor>().Run(); }

@@ -70,6 +70,28 @@ test("maps, sets, optionals, times and durations", needsNodes, async (parent) =>
     await assert.rejects(twin.square({ id: 2 ** 60 }), refused(/field id: .* Pass a bigint/));
   });
 
+  await parent.test("keep the nanoseconds of a time that is passed back", async () => {
+    await twin.put({ twin: { seen: "2030-01-31T12:00:00.250000999Z" } });
+    const { seen } = await get();
+    assert.deepEqual(seen, noon);
+    const toNextMillisecond = async (time) => (await twin.later({ time, by: "999001ns" })).time - noon;
+    assert.equal(await toNextMillisecond(seen), 1);
+    assert.equal(await toNextMillisecond(noon), 0);
+    seen.setTime(+noon + 1_000);
+    assert.equal(await toNextMillisecond(seen), 1_000);
+  });
+
+  await parent.test("that are undefined are refused", async () => {
+    await assert.rejects(twin.square({ of: undefined }), /of: expected a value, got undefined/);
+    await assert.rejects(twin.put({ twin: { tags: [undefined] } }), /got undefined/);
+    const client = new Client(cluster.urls);
+    for (const key of [undefined, null, NaN, { id: 1 }]) {
+      assert.throws(() => client.actor("Twin", key), /expected a name or a key/);
+      assert.throws(() => client.topic("Guest", key), /expected a name or a key/);
+    }
+    assert.equal(String(client.actor("Twin", 17)), "Twin/17");
+  });
+
   await parent.test("that do not fit are refused", async () => {
     await assert.rejects(twin.later({ by: 30 }), /field by: expected a duration with its unit/);
     await assert.rejects(twin.later({ time: new Date("soon") }), /time: expected a valid Date/);
@@ -123,7 +145,7 @@ test("every kind of result has its type", () => {
 test("every kind of parameter is written as nodes expect it", () => {
   const owner = new Client("http://127.0.0.1:7100").actor("Account", "josé");
   const params = { data: Buffer.of(0, 255), small: 1n, large: 2n ** 60n, numbers: [NaN, 1], owner };
-  assert.deepEqual(JSON.parse(toJson({ ...params, missing: undefined })), {
+  assert.deepEqual(JSON.parse(toJson(params)), {
     data: "AP8=",
     small: 1,
     large: "1152921504606846976",

@@ -1,11 +1,13 @@
 """Values: each kind has its form in JSON, and comes back as what it was."""
 
+import copy
 import json
 import math
+import pickle
 import subprocess
 import unittest
 from datetime import datetime, timedelta, timezone
-from urllib.request import ProxyHandler, build_opener
+from urllib.request import ProxyHandler, Request, build_opener
 
 from cluster import Cluster, program
 from troupe_client import Actor, BadRequest, Client, Record
@@ -170,6 +172,30 @@ class PlainValues(unittest.TestCase):
         self.assertEqual(self.twin.later(time=self.NOON, by=by).time, self.NOON + by)
         self.assertEqual(self.twin.later(time=self.NOON, by=by, times=0).time, self.NOON)
         self.assertEqual(self.twin.later(time=self.NOON, by=timedelta(3e6)).time.year, 9999)
+
+    def test_keep_the_nanoseconds_of_a_time_that_is_passed_back(self):
+        fine = self.twin.later(time=self.NOON, by=timedelta()).time
+        url = f"{self.cluster.urls[0]}/actors/{self.twin}"
+        opener = build_opener(ProxyHandler({}))
+        state = {"twin": {"seen": "2030-01-31T12:00:00.000250999Z"}}
+        headers = {"Content-Type": "application/json"}
+        opener.open(Request(f"{url}/put", json.dumps(state).encode(), headers)).close()
+        seen = self.twin.get().twin.seen
+        self.assertEqual(seen, fine)
+        same = [seen, copy.deepcopy(seen), pickle.loads(pickle.dumps(seen))]
+        cases = [(one, "00.000250999Z") for one in same]
+        for time, end in [*cases, (seen + timedelta(seconds=1), "01.000250Z")]:
+            self.twin.put(twin={"seen": time})
+            with opener.open(f"{url}/get") as answer:
+                self.assertEqual(json.load(answer)["twin"]["seen"], "2030-01-31T12:00:" + end)
+
+    def test_reach_a_parameter_that_is_named_like_the_time_limit(self):
+        self.assertEqual(self.twin.lease(timeout=60).timeout, 60)
+        self.assertEqual(self.twin.lease(timeout=0).timeout, 0)
+        self.assertEqual(self.twin.lease(timeout=86400).timeout, 86400)
+        self.assertEqual(self.twin.lease(timeout_=7, timeout=20).timeout, 7)
+        with self.assertRaisesRegex(ValueError, "timeout: expected seconds"):
+            self.twin.get(timeout=86400)
 
     def test_that_do_not_fit_are_refused(self):
         cases = [

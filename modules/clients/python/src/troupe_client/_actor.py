@@ -58,8 +58,9 @@ class Actor(Named):
 
     Two calls with the same `idempotency_key` and parameters take effect once.
 
-    Names that are used otherwise get an underscore at the end: a parameter `from` is `from_`, a
-    parameter `timeout` is `timeout_`, and a method `key` is `key_`.
+    Names that are used otherwise get an underscore at the end: a parameter `from` is `from_`, and a
+    method `key` is `key_`. If the method has a parameter `timeout`, `timeout=` is that parameter.
+    To set a time limit as well, pass the parameter as `timeout_`.
     """
 
     _area = "actors"

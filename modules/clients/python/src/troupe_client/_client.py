@@ -8,6 +8,7 @@ import re
 import time
 import uuid
 from contextlib import suppress
+from numbers import Real
 from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
 from urllib.parse import quote
 
@@ -52,9 +53,14 @@ class _Client:
     ) -> Record:
         if idempotency_key is not None and not re.fullmatch("[!-~][ -~]*", idempotency_key):
             raise ValueError(f"idempotency_key: expected printable ASCII, got {idempotency_key!r}")
-        deadline = time.monotonic() + (self._timeout if timeout is None else _checked(timeout))
-        schema = await self._schema_with(area, type, method, deadline)
+        # Only the schema says whether `timeout` is the time limit, or a parameter of the method.
+        begun = time.monotonic()
+        limit = timeout if timeout is not None and _is_limit(timeout) else self._timeout
+        schema = await self._schema_with(area, type, method, begun + limit)
         name, known = schema.find(area, type, method)
+        if timeout is not None and "timeout" in known.params.fields and "timeout_" not in params:
+            params, timeout = {**params, "timeout": timeout}, None
+        deadline = begun + (self._timeout if timeout is None else _checked(timeout))
         body = json.dumps(schema.to_json(known.params, params, f"{type}.{name}"))
         once = idempotency_key or uuid.uuid4().hex
         headers = {} if known.read_only else {"Idempotency-Key": once}
@@ -261,7 +267,11 @@ def _path(area: str, type: str, key: str) -> str:
     return f"/{area}/{quote(type, safe='')}/{quote(bytes_of(key), safe='')}"
 
 
+def _is_limit(timeout: object) -> bool:
+    return isinstance(timeout, Real) and 0 < float(timeout) <= _TIMEOUT_MAX
+
+
 def _checked(timeout: float) -> float:
-    if not 0 < timeout <= _TIMEOUT_MAX:
+    if not _is_limit(timeout):
         raise ValueError(f"timeout: expected seconds from 0 to {_TIMEOUT_MAX:g}, got {timeout!r}")
     return timeout

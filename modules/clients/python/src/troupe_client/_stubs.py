@@ -95,7 +95,9 @@ class _Module:
             for param, kind in one.params.fields.items():
                 hint = self._sent(kind, _within(place, param))
                 params.append(f"{python_name(param, 'timeout')}: _t.Optional[{hint}] = ...")
-            params.append("timeout: _t.Optional[_b.float] = ...")
+            own = one.params.fields.get("timeout")
+            either = f", {self._sent(own, _within(place, 'timeout'))}" if own else ""
+            params.append(f"timeout: _t.Union[None, _b.float{either}] = ...")
             params.append("idempotency_key: _t.Optional[_b.str] = ...")
             results = self._received(one.results, _within(place, "results"), flavour)
             start = f"{'async def' if flavour else 'def'} {python_name(method, 'type', 'key')}"

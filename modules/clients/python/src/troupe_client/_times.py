@@ -2,18 +2,31 @@
 
 Python's types end at microseconds, and at the years 1 and 9999. So digits beyond are dropped, and
 a value outside the range becomes the highest or lowest one, which also stand for the infinities.
+But a time that is passed back as it came keeps its nanoseconds, because it may be a key or a cursor.
 """
 
 from __future__ import annotations
 
 from datetime import datetime, timedelta, timezone
+from typing import Any, Optional, SupportsIndex, Tuple
 
 _LATEST = datetime.max.replace(tzinfo=timezone.utc)
 _EARLIEST = datetime.min.replace(tzinfo=timezone.utc)
 
 
+class _FineTime(datetime):
+    """A time with digits beyond microseconds. One that is computed from it has no `json`."""
+
+    json: Optional[str] = None
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> Tuple[Any, ...]:
+        return (*super().__reduce_ex__(protocol), vars(self))
+
+
 def time_to_json(time: datetime) -> str:
     """`time` must have a time zone."""
+    if isinstance(time, _FineTime) and time.json is not None:
+        return time.json
     if not _EARLIEST < time < _LATEST:
         return "Infinity" if time >= _LATEST else "-Infinity"
     return time.astimezone(timezone.utc).isoformat()
@@ -25,7 +38,12 @@ def time_from_json(text: str) -> datetime:
     if text.find("-") != 4:
         return _LATEST
     whole, _, fraction = text.removesuffix("Z").partition(".")
-    return datetime.fromisoformat(whole).replace(microsecond=_micros(fraction), tzinfo=timezone.utc)
+    micros = f"{whole}.{_micros(fraction):06}+00:00"
+    if len(fraction) <= 6:
+        return datetime.fromisoformat(micros)
+    time = _FineTime.fromisoformat(micros)
+    time.json = text
+    return time
 
 
 def duration_to_json(duration: timedelta) -> str:
