@@ -16,6 +16,7 @@
 #include "absl/time/clock.h"
 #include "certs_signing.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe::certs {
 namespace {
@@ -255,7 +256,7 @@ std::string Renew(const CertsCommand& command) {
   absl::StrAppend(&out, directory.Folder("node"), ": for every node, with --certs. Valid for ",
                   command.days, " days", hosts.empty() ? "" : ", also as ", hosts, "\n", client,
                   ": for the client \"", command.client, "\", such as `troupe status --certs ",
-                  client, "`\n");
+                  QuoteForShell(client), "`\n");
   for (const std::string& name : directory.Names()) {
     const X509List issued = directory.IssuedTo(name);
     if (name == "node" || name == command.client || directory.IsRevoked(*issued.back())) continue;

@@ -20,6 +20,7 @@
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/program_build.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 namespace {
@@ -201,7 +202,8 @@ class RollingRestart {
     if (restarted_.empty()) return "";
     return absl::StrCat(
         "\nTo go back, install the former program, and run: troupe rolling-restart --only ",
-        absl::StrJoin(restarted_, ","), options_.fewer_replicas ? " --fewer-replicas" : "");
+        QuoteForShell(absl::StrJoin(restarted_, ",")),
+        options_.fewer_replicas ? " --fewer-replicas" : "");
   }
   [[noreturn]] void ThrowLate(const std::string& what) const {
     throw Failed(absl::StrCat("after ", options_.patience_seconds, " s, ", what,

@@ -4,6 +4,7 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 namespace {
@@ -107,10 +108,11 @@ Moved Failures::SentBack() const {
 }
 
 kj::Exception Failures::SuspendedError() const {
-  return Overloaded(absl::StrCat("actor ", self_.Name(), " is suspended: ",
-                                 self_.supervisor->last_error(), "; it is tried again after ",
-                                 absl::FormatDuration(self_.type.options.supervision.suspended_for),
-                                 ", or at once by `troupe resume ", self_.Name(), "`"));
+  return Overloaded(absl::StrCat(
+      "actor ", self_.Name(), " is suspended: ", self_.supervisor->last_error(),
+      "; it is tried again after ",
+      absl::FormatDuration(self_.type.options.supervision.suspended_for),
+      ", or at once by `troupe resume ", QuoteForShell(self_.id.ToString(self_.type.name)), "`"));
 }
 
 std::string Failures::WhySuspended() const {

@@ -8,6 +8,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/crash_note.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 
@@ -197,7 +198,7 @@ std::optional<kj::Exception> Quarantine::Suspension(const ActorId& actor) const 
   const std::string name = NameOf(actor, map_.get());
   return Overloaded(absl::StrCat("actor ", name, " is suspended: ", Describe(*bug, *map_),
                                  "; a new build of the program resumes it, or `troupe resume ",
-                                 name, "`"));
+                                 QuoteForShell(name), "`"));
 }
 
 std::map<ActorId, std::string> Quarantine::Suspended() const {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/register/quorum.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 namespace {
@@ -95,7 +96,7 @@ std::string SeenVoters::Trouble() const {
     return absl::StrCat(
         "most voters have started again without their data directories, so no majority will ever "
         "decide again: let one node continue with what is left: troupe recover --node ",
-        self_.address);
+        QuoteForShell(self_.address));
   }
   const absl::Duration since = self_.Now() - no_majority_since_;
   if (!MissesMajority()) return "";
@@ -111,7 +112,7 @@ std::string SeenVoters::Trouble() const {
                       AdviseStart(),
                       ", with their data directories; if they are lost for good, let "
                       "one node continue with what is left: troupe recover --node ",
-                      self_.address);
+                      QuoteForShell(self_.address));
 }
 
 }  // namespace troupe

@@ -6,19 +6,12 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/file_lines.h"
 
 namespace troupe {
 namespace {
 
 constexpr size_t kFileBytesMax = 64 << 10;
-
-std::string_view Trimmed(std::string_view line) {
-  line = line.substr(0, line.find('#'));
-  const auto blank = [](char c) { return c == ' ' || c == '\t' || c == '\r'; };
-  while (!line.empty() && blank(line.front())) line.remove_prefix(1);
-  while (!line.empty() && blank(line.back())) line.remove_suffix(1);
-  return line;
-}
 
 absl::StatusOr<GossipKey> DecodeKey(std::string_view text) {
   std::string bytes;
@@ -40,17 +33,14 @@ absl::StatusOr<GossipKeys> GossipKeys::Parse(std::string_view file) {
                                                    kFileBytesMax, " bytes, got ", file.size()));
   }
   GossipKeys ring;
-  for (int number = 1; !file.empty(); ++number) {
-    const size_t end = std::min(file.find('\n'), file.size());
-    const std::string_view line = Trimmed(file.substr(0, end));
-    file.remove_prefix(std::min(end + 1, file.size()));
-    if (line.empty()) continue;
-    auto key = DecodeKey(line);
+  for (const FileLine& line : LinesOfFile(file)) {
+    if (line.entry.empty()) continue;
+    auto key = DecodeKey(line.entry);
     absl::Status status = key.status();
     if (status.ok()) status = ring.Add(*key);
     if (!status.ok()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("line ", number, ": ", std::string(status.message())));
+          absl::StrCat("line ", line.number, ": ", std::string(status.message())));
     }
   }
   if (ring.empty()) return absl::InvalidArgumentError("expected at least one key, got none");

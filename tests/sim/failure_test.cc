@@ -56,6 +56,18 @@ TEST_P(FailureTest, AReadThatNeverEndsIsCutShortAtItsLimit) {
   EXPECT_EQ(Add("x"), 1u);
 }
 
+TEST_P(FailureTest, TheSuggestedCommandKeepsAKeyFromTheShell) {
+  const std::string key = R"(o'neil;$(id)\)";
+  HostClerks();
+  Start({"a", "b", "c"});
+  EXPECT_EQ(Add(key), 1u);
+  cluster_->Kill(cluster_->PrimaryOf(ClerkId(key)));
+  office_.fails_to_load.insert(key);
+  std::string error;
+  for (int i = 0; i < 7; ++i) error = FailToAdd(key);
+  EXPECT_THAT(error, HasSubstr(R"(`troupe resume 'Clerk/o'\''neil;$(id)\x5c'`)"));
+}
+
 TEST_P(FailureTest, TooManyFailuresSuspendAndSaySo) {
   HostClerks();
   Start({"a", "b", "c"});

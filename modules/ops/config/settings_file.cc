@@ -1,8 +1,9 @@
 #include "troupe/ops/config/settings_file.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <optional>
-#include <sstream>
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
@@ -24,10 +25,8 @@ std::optional<std::string> TextOf(const toml::node& node) {
   if (const auto* number = node.as_integer()) return absl::StrCat(number->get());
   if (const auto* on = node.as_boolean()) return std::string(on->get() ? "true" : "false");
   if (const auto* number = node.as_floating_point()) {
-    std::ostringstream out;
-    out.imbue(std::locale::classic());
-    out << number->get();
-    return out.str();
+    std::array<char, 32> text{};
+    return std::string(text.begin(), std::to_chars(text.begin(), text.end(), number->get()).ptr);
   }
   return std::nullopt;
 }

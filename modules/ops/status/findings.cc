@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "troupe/runtime/program_build.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 namespace {
@@ -205,7 +206,7 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
          absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
                       " again, on the same or another machine, with an empty directory if a disk "
                       "is gone. Only to make the cluster smaller: `troupe remove-node ",
-                      down.size() == 1 ? down.front() : "NAME", "`"),
+                      down.size() == 1 ? QuoteForShell(down.front()) : "NAME", "`"),
          Since(report, down.front())});
   }
   const std::vector<std::string> leaving = NodesIn(report, "draining");

@@ -72,6 +72,10 @@ TEST(Settings, TellWhereEachValueIsFrom) {
   EXPECT_EQ(settings->Find("shards").origin, SettingOrigin::kDefault);
 }
 
+TEST(Settings, ANumberInTheFileKeepsItsDigits) {
+  EXPECT_THAT(Complaint({}, {}, "replicas = 19999.99"), HasSubstr("19999.99"));
+}
+
 TEST(Settings, PrintListsAllAndIsAFileThatGivesTheSame) {
   auto settings = Given({"--join=a:1,b:2", "--print-config", "--trust-refused", "--scale=2.5"});
   ASSERT_TRUE(settings.ok()) << settings.status();

@@ -10,11 +10,14 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "kj/debug.h"
 #include "troupe/http/json/json_document.h"
+#include "troupe/runtime/file_lines.h"
 #include "troupe/runtime/tls/x509.h"
 
 namespace troupe {
@@ -231,10 +234,39 @@ JwtKeys PublicKeysIn(const std::string& text, KeyForm form) {
   return out;
 }
 
+// A secret may contain any character. So where a # or a blank could also be part of it, any guess
+// would either let a comment sign tokens, or refuse the tokens of the right secret.
+absl::StatusOr<std::vector<std::string>> SecretsInLines(const std::string& text) {
+  std::vector<std::string> secrets;
+  for (const FileLine& line : LinesOfFile(text)) {
+    const std::string& whole = line.whole;
+    const auto refusal = [&line](const char* why) {
+      return absl::InvalidArgumentError(absl::StrCat("line ", line.number, " is ambiguous: ", why));
+    };
+    if (absl::StrContains(whole, '\0')) return refusal("it has zero bytes: save the file as UTF-8");
+    if (line.entry.empty()) {
+      if (whole.size() < kJwtSecretBytesMin || std::ranges::any_of(whole, absl::ascii_isspace) ||
+          std::ranges::none_of(whole, absl::ascii_isalnum))
+        continue;
+      return refusal(
+          "put a space after the # of a comment, or choose a secret that begins otherwise");
+    }
+    if (absl::StripAsciiWhitespace(whole) != whole)
+      return refusal("a secret cannot begin or end with a blank");
+    if (absl::StrContains(whole, " #") || absl::StrContains(whole, "\t#"))
+      return refusal("a comment needs a line of its own");
+    secrets.push_back(whole);
+  }
+  return secrets;
+}
+
 absl::StatusOr<JwtKeys> SecretKeysIn(const std::string& text, KeyForm form) {
   std::vector<std::string> secrets;
-  if (form == KeyForm::kSecretLines)
-    secrets = absl::StrSplit(text, absl::ByAnyChar("\r\n"), absl::SkipEmpty());
+  if (form == KeyForm::kSecretLines) {
+    auto lines = SecretsInLines(text);
+    if (!lines.ok()) return lines.status();
+    secrets = *std::move(lines);
+  }
   if (secrets.empty()) secrets = {form == KeyForm::kSecret ? text : ""};
   JwtKeys out;
   for (const std::string& secret : secrets) {

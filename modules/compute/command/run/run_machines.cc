@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/compute/team.h"
+#include "troupe/runtime/file_lines.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {
@@ -210,14 +211,10 @@ absl::StatusOr<RunMachines> ParseMachineList(std::string_view text, RunMachines 
 
 absl::StatusOr<RunMachines> ParseHostfile(std::string_view text, const std::string& path) {
   RunMachines machines;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // A byte order mark.
-  int number = 0;
-  for (std::string& line : Texts(absl::StrSplit(std::string(text), '\n'))) {
-    const std::string where = absl::StrCat(path, ":", ++number);
-    line = line.substr(0, line.find('#'));
-    absl::StripAsciiWhitespace(&line);
-    if (line.empty()) continue;
-    auto machine = ParseHostfileLine(line, where);
+  for (const FileLine& line : LinesOfFile(text)) {
+    if (line.entry.empty()) continue;
+    const std::string where = absl::StrCat(path, ":", line.number);
+    auto machine = ParseHostfileLine(line.entry, where);
     if (!machine.ok()) return machine.status();
     if (auto added = AddMachine(machines, *std::move(machine), where); !added.ok()) return added;
   }
@@ -285,10 +282,6 @@ std::string ChooseNodeAddress(const std::vector<std::string>& ours,
   const auto found = std::ranges::find_first_of(wanted, ours);
   if (found != wanted.end()) return *found;
   return ours.empty() ? "127.0.0.1" : ours.front();
-}
-
-std::string QuoteForShell(std::string_view word) {
-  return absl::StrCat("'", absl::StrReplaceAll(std::string(word), {{"'", "'\\''"}}), "'");
 }
 
 }  // namespace troupe

@@ -57,7 +57,4 @@ absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunMachines& machines,
 std::string ChooseNodeAddress(const std::vector<std::string>& ours,
                               const std::vector<std::string>& wanted);
 
-// Returns a text that a shell reads as exactly this word.
-std::string QuoteForShell(std::string_view word);
-
 }  // namespace troupe

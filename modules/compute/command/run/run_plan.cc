@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "run_keeper.h"
 #include "run_node.h"
+#include "troupe/runtime/shell_word.h"
 
 namespace troupe {
 namespace {

@@ -48,6 +48,24 @@ TEST(Jwt, AcceptsWhatSignTokenMakesWithAnyOfItsSecrets) {
   EXPECT_ANY_THROW(SignToken({"ann\xff", {}, user.expires}, options));
 }
 
+TEST(Jwt, AFileOfSecretsMeansOneThingOrIsRefused) {
+  const std::string secret = "a#b" + std::string(32, 's');
+  const std::string comment = "# The secret for the tokens of the shop.";
+  const auto outcome = [](const std::string& file, const std::string& signed_with) {
+    const JwtOptions options{.secret = signed_with, .issuer = "issuer", .audience = "shop"};
+    return OutcomeOf(SignToken({"ann", {}, absl::FromUnixSeconds(2000)}, options),
+                     ParseJwtKeys(file, KeyForm::kSecretLines));
+  };
+  const std::string banner(40, '#');
+  const std::string saved = "\xef\xbb\xbf" + secret + "\r\n \r\n" + comment + "\r" + banner;
+  EXPECT_THAT(outcome(saved, secret), HasSubstr("user ann"));
+  EXPECT_THAT(outcome(saved, comment), HasSubstr("signature"));
+  EXPECT_THAT(outcome(saved, banner), HasSubstr("signature"));
+  for (const std::string& line : {secret + " ", "\t" + secret, secret + " # old", "#" + secret,
+                                  secret + std::string(1, '\0')})
+    EXPECT_THAT(outcome("\n" + line, secret), HasSubstr("line 2 is ambiguous")) << line;
+}
+
 TEST(Jwt, NothingPublicOrShortCountsAsASecret) {
   const std::string text(64, 'A');
   EXPECT_FALSE(ParseJwtKeys(text, KeyForm::kFile).ok());
