@@ -27,6 +27,7 @@ SUFFIXES = {
     Language.PYTHON: (".py", ".pyi"),
     Language.SHELL: (".sh", ".bash"),
 }
+RECENT_COMMITS = 10  # Otherwise a clone without a cache would check ever more of the older files.
 SHEBANGS = {Language.PYTHON: rb"#!.*\bpython", Language.SHELL: rb"#!.*\b(ba|da)?sh\b"}
 
 
@@ -49,7 +50,7 @@ class Tree:
 
     files: dict[Path, Language | None]  # Whatever git does not ignore.
     new: set[Path]  # The base did not have them, also not under another name.
-    changed: set[Path]  # These include the new files and the renamed ones.
+    changed: set[Path]  # The new files, and the older ones that have changed lately.
 
     def all_in(self, language: Language) -> list[Path]:
         return sorted(path for path in self.files if self.files[path] == language)
@@ -82,6 +83,9 @@ def enter_tree(base: str) -> Tree:
         paths = [Path(name) for name in git("ls-files", "-z", index=index).split("\0") if name]
         compare = ("diff", "--find-renames", "-l0", "--name-only", "-z", base)
         new = git(*compare, "--diff-filter=A", "--", index=index)
-        changed = git(*compare, "--", index=index)
+        changed = set(git(*compare, "--", index=index).split("\0"))
+        lately = git("diff", "--name-only", "-z", "HEAD", "--", index=index)
+    lately += git("log", f"-{RECENT_COMMITS}", "--format=", "--name-only", "-z")
+    changed &= {*lately.split("\0"), *new.split("\0")}
     files = {path: language_of(path) for path in paths if path.is_file() and not path.is_symlink()}
-    return Tree(files, files.keys() & map(Path, new.split("\0")), files.keys() & map(Path, changed.split("\0")))
+    return Tree(files, files.keys() & map(Path, new.split("\0")), files.keys() & map(Path, changed))

@@ -179,6 +179,16 @@ class LintTest(ProjectTest):
                     "CMakeLists.txt": CPP["CMakeLists.txt"] + "target_compile_definitions(layer PRIVATE New=1)\n"})
         self.expect(failed=new, passed=["compiler layer/old.cc", "compiler layer/size.h"])
 
+    def test_leaves_out_an_older_file_that_has_not_changed_lately(self):
+        self.begin(CPP)
+        self.write({**GOOD_CPP, "layer/old.cc": CPP["layer/old.cc"] + "// Changed.\n"})
+        for number in range(11):
+            self.write({"notes.txt": str(number)})
+            self.commit()
+        self.write({"layer/size.h": CPP["layer/size.h"] + "// Changed.\n"})
+        self.commit()
+        self.expect(passed=["clang-tidy layer/new.cc", "clang-tidy layer/new.h", "compiler layer/size.h"])
+
     def test_fails_without_the_history(self):
         self.begin(SCRIPTS)
         self.write({"new.txt": ""})
