@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
@@ -146,8 +147,11 @@ class RuleReader {
   void ReadCondition(const std::string& word) {
     if (const size_t end = word.find("}="); word[0] == '{') {
       if (Expect(end != word.npos && end > 1 && end + 2 < word.size(),
-                 "expected a condition such as {roles}=admin"))
-        rule.needs.emplace(word.substr(1, end - 1), word.substr(end + 2));
+                 "expected a condition such as {roles}=admin")) {
+        // Any other backslash is meant as it is, as in the group CORP\admins.
+        rule.needs.emplace(word.substr(1, end - 1),
+                           absl::StrReplaceAll(word.substr(end + 2), {{"\\x20", " "}}));
+      }
       return;
     }
     const Target asked = Find(word);

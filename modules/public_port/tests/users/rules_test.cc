@@ -69,6 +69,13 @@ TEST(Rules, ClaimsNameKeysTenantsAndRoles) {
   EXPECT_FALSE(Reaches({"Club if {roles}=vip and {user}=bob"}, "ann", "c", claims));
 }
 
+TEST(Rules, CanNameAGroupWithASpaceOrABackslash) {
+  const Claims claims = {{"groups", "Domain Admins"}, {"groups", R"(CORP\x12)"}};
+  EXPECT_TRUE(Reaches({R"(Club if {groups}=Domain\x20Admins)"}, "ann", "c", claims));
+  EXPECT_TRUE(Reaches({R"(Club if {groups}=CORP\x12)"}, "ann", "c", claims));
+  EXPECT_FALSE(Reaches({"Club if {groups}=Domain"}, "ann", "c", claims));
+}
+
 TEST(Rules, AnAskedActorMayBeTheUsersOwnButNeverThatOfAnother) {
   const auto asked = [](const char* rule, const char* user) {
     const auto verdict = Parsed({rule})->Judge({.type = capnp::typeId<Club>(), .key = "k"}, {user});
