@@ -19,6 +19,7 @@ case $object in
     for argument; do
       shift
       [ "$argument" != "$object" ] || argument=$object.text
+      [ "$argument" != -emit-pch ] || argument=-E # Otherwise clang writes the binary form again.
       set -- "$@" "$argument"
     done
     "$@" -E -dD
@@ -29,6 +30,13 @@ case $object in
     export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
     # Without this sloppiness, ccache keeps nothing that was compiled with precompiled headers.
     export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+    # ccache leaves the root in the path of the header that comes after clang's -Xclang -include.
+    for argument; do
+      shift
+      case $previous$argument in -Xclang*.hxx) argument=${argument#"$PWD"/} ;; esac
+      set -- "$@" "$argument"
+      previous=$argument
+    done
     exec "$ccache" "$@"
     ;;
 esac
