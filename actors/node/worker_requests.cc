@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
