@@ -25,8 +25,11 @@ std::optional<std::string> TextOf(const toml::node& node) {
   if (const auto* number = node.as_integer()) return absl::StrCat(number->get());
   if (const auto* on = node.as_boolean()) return std::string(on->get() ? "true" : "false");
   if (const auto* number = node.as_floating_point()) {
-    std::array<char, 32> text{};
-    return std::string(text.begin(), std::to_chars(text.begin(), text.end(), number->get()).ptr);
+    // Without an exponent, so that 1e5 also fits a setting that is an integer.
+    std::array<char, 400> text{};  // The longest double has 327 characters in this form.
+    const auto end =
+        std::to_chars(text.begin(), text.end(), number->get(), std::chars_format::fixed);
+    return std::string(text.begin(), end.ptr);
   }
   return std::nullopt;
 }

@@ -74,6 +74,7 @@ TEST(Settings, TellWhereEachValueIsFrom) {
 
 TEST(Settings, ANumberInTheFileKeepsItsDigits) {
   EXPECT_THAT(Complaint({}, {}, "replicas = 19999.99"), HasSubstr("19999.99"));
+  EXPECT_THAT(Complaint({}, {}, "replicas = 1e5"), HasSubstr("100000"));
 }
 
 TEST(Settings, PrintListsAllAndIsAFileThatGivesTheSame) {
