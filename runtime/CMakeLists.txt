@@ -4,7 +4,7 @@ set_source_files_properties(os/uv_network.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSI
 troupe_layer(runtime ROOMS . tls os
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
           absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize
-          PkgConfig::UV Threads::Threads CapnProto::kj-tls OpenSSL::SSL OpenSSL::Crypto
+          PkgConfig::UV Threads::Threads OpenSSL::SSL OpenSSL::Crypto
   HEADERS error.h ids.h log.h task.h version.h
   MODULE_HEADERS backoff.h certificates.h clock.h cluster_clock.h cut_short.h fail.h file_lines.h
     flags.h hashed_id.h host.h json_text.h kj_time.h log_throttle.h machine_disk.h network.h

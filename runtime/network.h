@@ -106,6 +106,27 @@ class DatagramSocket {
   virtual std::string address() const = 0;
 };
 
+struct SocketEvents {
+  bool readable = false;
+  bool writable = false;
+};
+
+// Tells an observer again and again that a socket can be read or written, for as long as it can.
+class SocketWatch {
+ public:
+  class Observer {
+   public:
+    // After an error, `events` has all wanted ones. The observer may destroy the watch.
+    virtual void OnSocket(int socket, SocketEvents events) = 0;
+
+   protected:
+    ~Observer() = default;
+  };
+
+  virtual ~SocketWatch() noexcept(false) = default;
+  virtual void Want(SocketEvents events) = 0;
+};
+
 class Network {
  public:
   virtual ~Network() noexcept(false) = default;
@@ -140,11 +161,11 @@ class Network {
     KJ_UNIMPLEMENTED("this network has no encryption");
   }
 
-  // Encrypts a connection to a service outside the cluster. Rejects if the service has no
-  // certificate for `name` from an authority that the system trusts.
-  virtual kj::Promise<kj::Own<kj::AsyncIoStream>> EncryptToService(kj::Own<kj::AsyncIoStream>,
-                                                                   std::string name) {
-    KJ_UNIMPLEMENTED("this network has no encryption", name);
+  // For libraries that open sockets by themselves. A simulated network has none. Destroy the watch
+  // before the socket is closed.
+  virtual bool has_sockets() const { return false; }
+  virtual kj::Own<SocketWatch> Watch(int /*socket*/, SocketWatch::Observer&) {
+    KJ_UNIMPLEMENTED("this network has no sockets");
   }
 
   virtual Delivery DeliveryOf(kj::AsyncIoStream& stream) = 0;

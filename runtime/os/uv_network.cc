@@ -21,6 +21,29 @@ class DetachedFd final : public DetachedStream {
   OwnFd fd;
 };
 
+class UvSocketWatch final : public SocketWatch, private FdWatcher::Observer {
+ public:
+  UvSocketWatch(UvEventPort& port, int socket, SocketWatch::Observer& observer)
+      : socket_(socket), observer_(observer), watcher_(port, socket, *this) {}
+
+ private:
+  void Want(SocketEvents events) override {
+    wanted_ = (events.readable ? FdWatcher::kReadable : FdWatcher::kNone) |
+              (events.writable ? FdWatcher::kWritable : FdWatcher::kNone);
+    watcher_.Watch(wanted_);
+  }
+  void OnFdReady(unsigned events) override {
+    watcher_.Watch(wanted_);  // An error has ended the watch, but bytes may be left to read.
+    observer_.OnSocket(socket_, {.readable = (events & FdWatcher::kReadable) != 0,
+                                 .writable = (events & FdWatcher::kWritable) != 0});
+  }
+
+  const int socket_;
+  SocketWatch::Observer& observer_;
+  unsigned wanted_ = FdWatcher::kNone;
+  FdWatcher watcher_;
+};
+
 }  // namespace
 
 absl::Status OpenFailure(const char* doing, std::string_view address, int error) {
@@ -55,6 +78,10 @@ absl::StatusOr<kj::Own<DatagramSocket>> UvNetwork::Bind(std::string_view address
 
 kj::Promise<std::vector<std::string>> UvNetwork::Resolve(std::string name_and_port) {
   return UvResolve(port_, std::move(name_and_port));
+}
+
+kj::Own<SocketWatch> UvNetwork::Watch(int socket, SocketWatch::Observer& observer) {
+  return kj::heap<UvSocketWatch>(port_, socket, observer);
 }
 
 kj::Own<DetachedStream> UvNetwork::Detach(kj::Own<kj::AsyncIoStream> stream) {

@@ -40,10 +40,8 @@ class UvNetwork final : public Network {
     return encryption_.Encrypt(kj::mv(stream),
                                side == Side::kDialed ? TlsRole::kDials : TlsRole::kAccepts);
   }
-  kj::Promise<kj::Own<kj::AsyncIoStream>> EncryptToService(kj::Own<kj::AsyncIoStream> stream,
-                                                           std::string name) override {
-    return encryption_.EncryptToService(kj::mv(stream), std::move(name));
-  }
+  bool has_sockets() const override { return true; }
+  kj::Own<SocketWatch> Watch(int socket, SocketWatch::Observer& observer) override;
   Delivery DeliveryOf(kj::AsyncIoStream& stream) override;
   void ResetWhenDropped(kj::AsyncIoStream& stream) override;
 

@@ -29,12 +29,4 @@ kj::Promise<Encrypted> Encryption::Encrypt(kj::Own<kj::AsyncIoStream> socket, Tl
   });
 }
 
-kj::Promise<kj::Own<kj::AsyncIoStream>> Encryption::EncryptToService(
-    kj::Own<kj::AsyncIoStream> stream, std::string name) {
-  if (outside_.get() == nullptr) outside_ = kj::heap<kj::TlsContext>();
-  auto kept = kj::heap<std::string>(std::move(name));
-  auto encrypted = outside_->wrapClient(kj::mv(stream), kj::StringPtr(kept->c_str()));
-  return encrypted.attach(kj::mv(kept));
-}
-
 }  // namespace troupe

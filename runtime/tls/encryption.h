@@ -5,7 +5,6 @@
 #include <string>
 
 #include "kj/async-io.h"
-#include "kj/compat/tls.h"
 #include "troupe/runtime/inbox.h"
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/tls/security.h"
@@ -29,14 +28,10 @@ class Encryption {
   bool on() const { return security_.certificates.Get() != nullptr; }
   // See Network::Encrypt().
   kj::Promise<Encrypted> Encrypt(kj::Own<kj::AsyncIoStream> stream, TlsRole role);
-  // See Network::EncryptToService().
-  kj::Promise<kj::Own<kj::AsyncIoStream>> EncryptToService(kj::Own<kj::AsyncIoStream> stream,
-                                                           std::string name);
 
  private:
   Security& security_;
   Inbox& inbox_;
-  kj::Own<kj::TlsContext> outside_;  // For services outside the cluster. Null before the first one.
 };
 
 }  // namespace troupe

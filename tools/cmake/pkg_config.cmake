@@ -13,7 +13,7 @@ function(troupe_pkg_config name description requires libraries)
   install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT troupe)
 endfunction()
 troupe_pkg_config(actors "Nodes of a troupe cluster, which run actors"
-  "capnp-rpc kj-tls libuv libssl libcrypto absl_status absl_statusor absl_strings absl_time \
+  "capnp-rpc libuv libssl libcrypto absl_status absl_statusor absl_strings absl_time \
 absl_flat_hash_map absl_flat_hash_set absl_hash absl_synchronization absl_symbolize"
   "-L\${libdir} -ltroupe_actors -ltroupe_membership -ltroupe_rpc -ltroupe_runtime -pthread")
 get_property(modules GLOBAL PROPERTY TROUPE_BUILT_MODULES)

@@ -44,7 +44,7 @@ def test(compiler, options, folder):
 
 arguments = [argument for argument in sys.argv[1:] if argument]
 split = arguments.index("--")
-packages = "kj-async kj-tls libuv openssl absl_statusor absl_flat_hash_map absl_symbolize".split()
+packages = "kj-async libuv openssl absl_statusor absl_flat_hash_map absl_symbolize".split()
 libraries = subprocess.check_output(["pkg-config", "--cflags", "--libs", *packages], text=True).split()
 with tempfile.TemporaryDirectory() as work:
     for name in dict.fromkeys(arguments[:split]):
