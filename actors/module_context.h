@@ -36,6 +36,13 @@ struct OutsideRequest {
   bool has_effect = true;
 };
 
+// Whether an earlier execution of the method has begun a request that is an effect.
+struct SentBefore {
+  bool is_known = true;                         // False in code that has no journal.
+  std::optional<absl::Time> at = std::nullopt;  // If so, when the first one has, or a bit earlier.
+};
+using SendRequest = kj::Function<kj::Promise<Payload>(SentBefore)>;
+
 // Make and read a payload that has nothing but bytes, for the content and the answer of a request.
 // The result of UnpackBytes() borrows from `packed`.
 Payload PackBytes(std::string_view bytes);
@@ -75,8 +82,7 @@ class ModuleContext : public ActorContext {
   // Calls `send`, records its outcome in the journal, and ends with that outcome. A replay gets the
   // recorded outcome without a call of `send`, if the request had ended. `send` may be called
   // later, but not after the method has ended.
-  virtual kj::Promise<Payload> Request(const OutsideRequest& request,
-                                       kj::Function<kj::Promise<Payload>()> send) = 0;
+  virtual kj::Promise<Payload> Request(const OutsideRequest& request, SendRequest send) = 0;
 
   // ---- The node
 

@@ -453,19 +453,25 @@ kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id, called);
 }
 
-kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request,
-                                          kj::Function<kj::Promise<Payload>()> send) {
+kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request, SendRequest send) {
   if (self_.stopped) return Deactivated();
   if (request.has_effect) kept_.RequireRun("Fetch() with a request that changes something");
   if (request.has_effect && TaskGroup::CurrentMayRunAgain())
     Throw(NotInTransactionBody("use Fetch() with a request that changes something"));
-  if (!records()) return send();
+  if (!records()) return send({.is_known = false});
   if (request.has_effect && IsRefusedForLoad()) return kj::NEVER_DONE;
   const ActorId service{0, request.target.substr(0, kKeyBytesMax)};
-  return JournalOfRun().Make(
-      TakeStep(service, 0, 0, request.content, {.checksum = ArgumentHash(0, 0, request.content)}),
-      {.attempt = kj::mv(send),
-       .kind = request.has_effect ? Query::Kind::kEffect : Query::Kind::kOther});
+  StepKey key =
+      TakeStep(service, 0, 0, request.content, {.checksum = ArgumentHash(0, 0, request.content)});
+  Query query;
+  SentBefore before;
+  if (request.has_effect) {
+    const absl::Time now = self_.worker.WallNow();
+    query = {.kind = Query::Kind::kEffect, .begins = now};
+    before.at = JournalOfRun().WhenBegun(key, now);
+  }
+  query.attempt = [send = kj::mv(send), before]() mutable { return send(before); };
+  return JournalOfRun().Make(std::move(key), std::move(query));
 }
 
 kj::Promise<void> CallOrigins::Sleep(absl::Duration duration) {

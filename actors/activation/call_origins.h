@@ -46,8 +46,7 @@ class CallOrigins {
 
   // ---- See the functions of ActorContext. In a run, each is a step of its journal.
   kj::Own<CallScope> BeginScope(std::string_view called);
-  kj::Promise<Payload> Request(const OutsideRequest& request,
-                               kj::Function<kj::Promise<Payload>()> send);
+  kj::Promise<Payload> Request(const OutsideRequest& request, SendRequest send);
   kj::Promise<void> Sleep(absl::Duration duration);
   kj::Promise<void> Offload(kj::Function<void()> work, std::shared_ptr<std::string> result);
   absl::Time Now();

@@ -47,8 +47,7 @@ class TurnContext final : public ModuleContext, private ParentSide {
   }
   std::optional<Id128> TakeEffectId(const std::string& target) override;
   Effect BeginEffect(std::string_view called) override;
-  kj::Promise<Payload> Request(const OutsideRequest& request,
-                               kj::Function<kj::Promise<Payload>()> send) override {
+  kj::Promise<Payload> Request(const OutsideRequest& request, SendRequest send) override {
     return origins_.Request(request, kj::mv(send));
   }
   NodeParts node() override;

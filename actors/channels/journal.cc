@@ -9,10 +9,12 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/invariant.h"
@@ -602,6 +604,15 @@ kj::Promise<Payload> Journal::Make(StepKey&& key, Query&& query) {
   return Perform(std::move(key), std::move(query), known);
 }
 
+std::optional<absl::Time> Journal::WhenBegun(const StepKey& key, absl::Time unknown) {
+  const Step* const step = Find(key.id, key.callee);
+  if (step == nullptr) return std::nullopt;
+  if (step->note.outcome != Ending::kOpen || step->outcome.empty()) return unknown;
+  std::string_view time = UnpackBytes(step->outcome);
+  int64_t nanos = 0;
+  return TakeFlat(time, nanos) ? absl::FromUnixNanos(nanos) : unknown;
+}
+
 // Does the work of a query or request that has no recorded outcome, and hands out its outcome in
 // order. `known` is its step, if an earlier execution has begun it or could not keep its result.
 Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) {
@@ -617,7 +628,10 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
       open.Close();
       co_await Fail(*std::move(why));
     }
-    SetEffect(Record(StepKey(open.key), Ending::kOpen, {}), true);
+    const int64_t begins = absl::ToUnixNanos(open.query.begins);
+    std::string time;
+    AppendFlat(begins, time);
+    SetEffect(Record(StepKey(open.key), Ending::kOpen, PackBytes(time)), true);
     Share();
   }
   CallOutcome outcome;

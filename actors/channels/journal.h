@@ -80,6 +80,7 @@ struct Query {
     kSleep,
     kEffect,  // A request that changes something outside the cluster.
   } kind = Kind::kOther;
+  absl::Time begins = {};  // For an effect: the cluster's time, which its open step keeps.
 };
 
 class Journal : public std::enable_shared_from_this<Journal> {
@@ -135,6 +136,9 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // execution has recorded the outcome, they hand that out instead of doing the work.
   kj::Promise<Payload> Call(Ask&& ask);
   kj::Promise<Payload> Make(StepKey&& key, Query&& query);
+  // Returns when an earlier execution has begun this request, if one has. That is `unknown` if the
+  // step has no time.
+  std::optional<absl::Time> WhenBegun(const StepKey& key, absl::Time unknown);
   // Returns true if a call to `callee` could overtake an earlier one unless it goes by Call().
   bool HasLettersFor(const ActorId& callee) const;
   // Returns true if the next step may run as a direct call (C12). One of the next two functions

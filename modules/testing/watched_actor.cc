@@ -92,8 +92,7 @@ class WatchedActor::Context final : public ModuleContext {
     }
     return real_.BeginEffect(called);
   }
-  kj::Promise<Payload> Request(const OutsideRequest& request,
-                               kj::Function<kj::Promise<Payload>()> send) override {
+  kj::Promise<Payload> Request(const OutsideRequest& request, SendRequest send) override {
     return real_.Request(request, kj::mv(send));
   }
 

@@ -150,7 +150,7 @@ class NeighborActor final : public Neighbor::Actor {
     co_await context().Sleep(absl::Seconds(3));
   }
   kj::Promise<Payload> Send(uint64_t value) {  // As Fetch() does.
-    auto send = [this, value] {
+    auto send = [this, value](SentBefore) {
       return ModuleContext::Of(context()).BeginEffect("a test").may_begin.then([this, value] {
         log_.sent.push_back(value);
         return ModuleContext::Of(context()).node().host.timer().afterDelay(kj::SECONDS).then([] {

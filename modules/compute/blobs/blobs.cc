@@ -55,7 +55,7 @@ class RecordedBlobs final : public BlobBackend {
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
     const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())),
                                  false};
-    auto put = [blobs = blobs_, bytes = std::move(bytes), options] {
+    auto put = [blobs = blobs_, bytes = std::move(bytes), options](SentBefore) {
       return blobs.Put(bytes, options).AsPromise().then([](Blob blob) {
         capnp::MallocMessageBuilder message;
         blob.Write(message.initRoot<schema::Blob>());

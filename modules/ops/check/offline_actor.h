@@ -58,10 +58,7 @@ class OfflineActor final : private ModuleContext, public ActorAccess {
   kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }
   std::optional<Id128> TakeEffectId(const std::string&) override { Refuse("a request"); }
   Effect BeginEffect(std::string_view called) override { Refuse(called); }
-  kj::Promise<Payload> Request(const OutsideRequest&,
-                               kj::Function<kj::Promise<Payload>()>) override {
-    Refuse("a request");
-  }
+  kj::Promise<Payload> Request(const OutsideRequest&, SendRequest) override { Refuse("a request"); }
   ParentSide& AsParent() override { Refuse("a child"); }
   ActorTimer AddTimer(TimerOptions, ActorTimer::Work) override { Refuse("StartTimer()"); }
   kj::Promise<void> RunElsewhere(kj::Function<void()>, std::shared_ptr<std::string>) override {

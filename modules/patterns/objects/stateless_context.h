@@ -37,9 +37,8 @@ class StatelessContext : public ModuleContext {
   }
   std::optional<Id128> TakeEffectId(const std::string&) override { return std::nullopt; }
   Effect BeginEffect(std::string_view) override { return {}; }
-  kj::Promise<Payload> Request(const OutsideRequest&,
-                               kj::Function<kj::Promise<Payload>()> send) override {
-    return send().attach(kj::mv(send));
+  kj::Promise<Payload> Request(const OutsideRequest&, SendRequest send) override {
+    return send({.is_known = false}).attach(kj::mv(send));
   }
   void Erase() override { Refuse("Erase()"); }
   absl::Time Now() const override { return ClusterClock::Of(host_).Now(); }
