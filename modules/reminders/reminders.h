@@ -56,7 +56,8 @@ struct DueReminder {
 // calendar `cron`. Set at most one of them. With none, it is first due one period from now.
 //
 // Without `at` and `after`, SetReminder() changes nothing if the actor already has a reminder with
-// the same name and equal options.
+// the same name and equal options. If that one repeats by another schedule, the new schedule counts
+// from the last due time that was served, so that no run is skipped or doubled.
 struct ReminderOptions {
   std::optional<absl::Time> at = std::nullopt;  // Wall-clock time. A past time is due at once.
   std::optional<absl::Duration> after = std::nullopt;

@@ -1,6 +1,7 @@
 #include "troupe/reminders/calendar/calendar.h"
 
 #include <algorithm>
+#include <vector>
 
 namespace troupe {
 namespace {
@@ -15,7 +16,47 @@ absl::CivilMinute LocalMinuteOf(const CalendarTime& time) {
   return absl::ToCivilMinute(time.at + absl::Seconds(time.utc_offset_s), absl::UTCTimeZone());
 }
 
+// The times of an expression in some range of local times, on a clock that never changes.
+struct CivilRange {
+  absl::CivilMinute begin;
+  absl::CivilMinute end;
+
+  Calendar::Stepped First(const CronExpression& cron, uint64_t count = UINT64_MAX) const {
+    const absl::TimeZone utc = absl::UTCTimeZone();
+    return Calendar(cron, utc).Step({absl::FromCivil(begin - 1, utc)},
+                                    absl::FromCivil(end - 1, utc), count);
+  }
+  uint64_t Count(const CronExpression& cron) const { return First(cron).steps; }
+};
+
+absl::CivilMinute CorrespondingMinute(const CronExpression& from, const CronExpression& to,
+                                      absl::CivilMinute served) {
+  const absl::CivilHour hour(served);
+  const absl::CivilDay day(served), monday = absl::PrevWeekday(day + 1, absl::Weekday::monday);
+  const absl::CivilMonth month(served);
+  const absl::CivilYear year(served);
+  std::vector<CivilRange> units = {{hour, hour + 1}, {day, day + 1}};
+  // A week can reach into another month, so it is no unit for monthly times.
+  const CivilRange week{monday, monday + 7};
+  if (week.Count(from) == CivilRange{monday + 7, monday + 14}.Count(from)) units.push_back(week);
+  units.insert(units.end(), {{month, month + 1}, {year, year + 1}});
+  for (const CivilRange& unit : units) {
+    const uint64_t done = CivilRange{unit.begin, served + 1}.Count(from);
+    if (done > 0 && unit.Count(from) == unit.Count(to))
+      return LocalMinuteOf(unit.First(to, done).due);
+  }
+  return served;
+}
+
 }  // namespace
+
+CalendarTime Calendar::Corresponding(const Calendar& old, absl::Time served) const {
+  const CalendarTime last = old.InZone(served);
+  const absl::CivilMinute minute = CorrespondingMinute(old.cron_, cron_, LocalMinuteOf(last));
+  // An expression that has every hour keeps its rhythm, whatever the new zone's clocks show.
+  if (cron_.has_every_hour()) return InZone(served + absl::Minutes(minute - LocalMinuteOf(last)));
+  return InZone(absl::FromCivil(minute, zone_));
+}
 
 CalendarTime Calendar::Next(const CalendarTime& due) const {
   return InZone(cron_.has_every_hour() ? NextByTheClock(due.at) : NextOfEachLocalTime(due));

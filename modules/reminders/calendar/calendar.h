@@ -47,6 +47,13 @@ class Calendar {
   // due time that has run. A small correction counts as a change of the zone's clocks.
   CalendarTime AfterCorrection(absl::Time now, absl::Time served) const;
 
+  // This calendar replaces `old`, whose last run was due at `served`. Returns the time of this
+  // calendar that counts as served by that run, so that Next() neither repeats nor skips one.
+  //
+  // If both are due equally often in the hour, day, week, month or year of that run, the nth time
+  // in that unit stands for the nth. Otherwise the result is the same local time.
+  CalendarTime Corresponding(const Calendar& old, absl::Time served) const;
+
  private:
   CalendarTime InZone(absl::Time time) const { return {time, zone_.At(time).offset}; }
   absl::Time NextByTheClock(absl::Time after) const;

@@ -139,6 +139,8 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
     if (!options.at && !options.after) return;
     if (options.at == present->due && !(is_serving_ && served_->told.name == name)) return;
   }
+  const bool goes_on = present != nullptr && present->repeats() && !options.at && !options.after &&
+                       (options.every != absl::ZeroDuration() || !options.cron.empty());
   ForgetFailures(name);
   const absl::Time now = actor_.WallNow();
   const absl::Time due = options.at ? *options.at : now + options.after.value_or(options.every);
@@ -151,7 +153,16 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
                             .reckoned = options.at ? absl::UnixEpoch() : now,
                             .cron = options.cron,
                             .time_zone = options.time_zone};
-    const auto set = options.cron.empty() ? table.Set(reminder) : table.SetByCalendar(reminder);
+    // OnReminder() counts from the due time that it serves.
+    if (goes_on && is_serving_ && served_->told.name == name) {
+      table.Advance(*served_);
+      Reminder advanced = *table.Find(name);
+      advanced.set_by = reminder.set_by;  // So the end of the turn does not advance it again.
+      table.Set(std::move(advanced)).IgnoreError();
+    }
+    const auto set = goes_on                ? table.Reschedule(reminder)
+                     : options.cron.empty() ? table.Set(reminder)
+                                            : table.SetByCalendar(reminder);
     if (set.ok()) return true;
     Throw(Failed(absl::StrCat("actor ", actor_.Name(), ": ", set.message())));
   });

@@ -15,10 +15,6 @@ namespace {
 
 constexpr Backoff kReminderAgain{absl::Milliseconds(100), absl::Minutes(5)};
 
-bool Repeats(const Reminder& reminder) {
-  return reminder.every != absl::ZeroDuration() || !reminder.cron.empty();
-}
-
 // A node that lacks the reminder's zone goes on with the zone's last known offset, which is right
 // until the clocks change. ReminderPart logs an error then.
 Calendar CalendarOf(const Reminder& reminder) {
@@ -30,7 +26,7 @@ Calendar CalendarOf(const Reminder& reminder) {
 // Goes from `due` over at most `steps_max` later due times, but not beyond `until`.
 Calendar::Stepped StepFrom(const Reminder& reminder, const CalendarTime& due, absl::Time until,
                            uint64_t steps_max = UINT64_MAX) {
-  if (!Repeats(reminder) || until < due.at) return {due};
+  if (!reminder.repeats() || until < due.at) return {due};
   if (!reminder.cron.empty()) return CalendarOf(reminder).Step(due, until, steps_max);
   absl::Duration rest;
   const int64_t periods = absl::IDivDuration(until - due.at, reminder.every, &rest);
@@ -196,6 +192,30 @@ absl::Status ReminderTable::SetByCalendar(Reminder reminder) {
   return Set(std::move(reminder));
 }
 
+absl::Status ReminderTable::Reschedule(Reminder wanted) {
+  const Reminder old = *Find(wanted.name);
+  // A first due time that the actor has chosen by `at` or `after` has no run before it.
+  const bool is_chosen = old.cron.empty() && old.due != old.reckoned + old.every;
+  // `served` is later than `due` if the cluster's clock has been set back.
+  const bool has_run = old.served != absl::UnixEpoch() && old.served < old.due;
+  const absl::Time last = has_run ? std::max(old.served, old.reckoned) : old.reckoned;
+  wanted.set_by = old.set_by;
+  wanted.skipped = old.skipped;
+  if (wanted.cron.empty()) {
+    wanted.due = is_chosen ? old.due : last + wanted.every;
+    wanted.reckoned = old.reckoned;
+    return Set(std::move(wanted));
+  }
+  if (old.reckoned != absl::UnixEpoch()) wanted.reckoned = old.reckoned;
+  if (absl::Status set = SetByCalendar(wanted); !set.ok() || !has_run) return set;
+  const Calendar calendar = CalendarOf(wanted);
+  const CalendarTime served = calendar.Corresponding(CalendarOf(old), last);
+  SetDue(wanted, calendar.Next(served));
+  wanted.served = served.at;
+  wanted.reckoned = std::min(old.reckoned, served.at);
+  return Set(std::move(wanted));
+}
+
 bool ReminderTable::Cancel(std::string_view name) {
   List list = Copy();
   auto at = FindIn(list, name);
@@ -274,12 +294,22 @@ bool ReminderTable::SkipMissed(absl::Time now) {
 void ReminderTable::Advance(const Firing& served) {
   List list = Copy();
   auto at = FindIn(list, served.told.name);
-  if (at == list.end() || at->due != served.since || at->set_by != served.set_by) return;
-  if (!Repeats(*at)) {
+  if (at == list.end() || at->set_by != served.set_by) return;
+  absl::Time done = served.told.due;
+  CalendarTime next = served.next;
+  if (at->due != served.since) {
+    if (!at->repeats() || at->reckoned >= done) return;
+    // OnActivate() has changed the schedule before the turn was replayed. So the turn stands for
+    // the first new due time, and for all that are not later than its own.
+    const CalendarTime last = StepFrom(*at, DueOf(*at), done).due;
+    done = last.at;
+    next = DueAfter(*at, last);
+  }
+  if (!at->repeats()) {
     list.erase(at);
   } else {
-    SetDue(*at, served.next);
-    if (!at->cron.empty()) at->served = served.told.due;
+    SetDue(*at, next);
+    if (!at->cron.empty()) at->served = done;
     at->reckoned = served.told.due;
     at->skipped = 0;
     at->failures = 0;

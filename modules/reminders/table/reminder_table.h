@@ -31,7 +31,7 @@ struct Reminder {
   CatchUp catch_up = CatchUp::kOnce;
   uint64_t skipped = 0;  // How many due times were skipped since OnReminder() last succeeded.
   // Number of the turn (run of a method) that set this reminder. Changes if the reminder is set
-  // again.
+  // again, but not by Reschedule().
   uint64_t set_by = 0;
   // The wall-clock time at which `due` was calculated, or an earlier time. If the clock later shows
   // a much earlier time than this, the clock must have been ahead during the calculation, and `due`
@@ -43,11 +43,12 @@ struct Reminder {
   std::string cron = {};
   std::string time_zone = {};
   int32_t utc_offset_s = 0;               // Of the zone at `due`. See CalendarTime.
-  absl::Time served = absl::UnixEpoch();  // The last due time that has run.
+  absl::Time served = absl::UnixEpoch();  // The last due time that has run, or counts so.
 
   // A reminder that has failed backs off, while the actor goes on with its other work.
   uint32_t failures = 0;  // Since it has last succeeded.
   absl::Time failed_at = absl::UnixEpoch();
+  bool repeats() const { return every != absl::ZeroDuration() || !cron.empty(); }
   absl::Time NextAttempt() const;  // `due`, or later after a failure.
 
   friend bool operator==(const Reminder&, const Reminder&) = default;
@@ -71,6 +72,9 @@ class ReminderTable {
   // Like Set(), for a reminder with `cron`, which is first due after `reckoned`. Also returns
   // NotFound if this node does not know the time zone.
   absl::Status SetByCalendar(Reminder reminder);
+  // Gives a reminder that repeats the period or calendar of `wanted`. Its next due time follows
+  // from the last one that was served, and may have passed. Errors: as of SetByCalendar().
+  absl::Status Reschedule(Reminder wanted);
   bool Cancel(std::string_view name);  // Returns false if there was none.
 
   // Returns the reminder, or null if there is none. The result is valid until the table changes.

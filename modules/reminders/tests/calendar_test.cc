@@ -3,6 +3,10 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
 
 #include "absl/strings/str_split.h"
 #include "local_times.h"
@@ -163,6 +167,21 @@ TEST(FindTimeZone, SaysThatTheDatabaseIsMissingAndStillKnowsUtc) {
   EXPECT_THAT(FindTimeZone("Europe/Berlin").status().ToString(),
               ::testing::HasSubstr("install the package tzdata"));
   EXPECT_TRUE(FindTimeZone("UTC").ok());
+}
+
+TEST(FindTimeZone, KnowsOldNamesThatHaveNoFile) {
+  const std::filesystem::path zones = ::testing::TempDir() + "zones" + std::to_string(::getpid());
+  std::filesystem::create_directories(zones / "Asia");
+  std::filesystem::copy_file("/usr/share/zoneinfo/Asia/Kolkata", zones / "Asia/Kolkata");
+  std::ofstream(zones / "tzdata.zi") << "L Asia/Kolkata Old/Name\n";
+  const WithoutZoneDatabase restores;
+  ::setenv("TZDIR", zones.c_str(), 1);
+  for (const char* name : {"Asia/Calcutta", "Old/Name"}) {
+    const absl::TimeZone zone = FindTimeZone(name).value_or(absl::UTCTimeZone());
+    EXPECT_EQ(zone.At(LocalTimeOf("2030-01-01 00:00Z")).offset, 19800) << name;
+  }
+  EXPECT_FALSE(FindTimeZone("Europe/Kiev").ok());
+  std::filesystem::remove_all(zones);
 }
 
 }  // namespace

@@ -288,5 +288,74 @@ TEST(ReminderTable, RepeatsADailyTimeOnlyAfterALargeCorrectionOfTheClock) {
   EXPECT_EQ(table.NextWake().at, LocalTimeOf("2024-06-02 09:00+02:00"));
 }
 
+// A table whose reminder has just run for the time `served`.
+ReminderTable AfterARun(const char* cron, const char* zone, const std::string& served) {
+  ReminderTable table;
+  const absl::Time at = LocalTimeOf(served);
+  EXPECT_TRUE(table
+                  .SetByCalendar({.name = "bell",
+                                  .due = at,
+                                  .reckoned = at - absl::Seconds(1),
+                                  .cron = cron,
+                                  .time_zone = zone})
+                  .ok());
+  table.Advance(table.Due(at).value());
+  return table;
+}
+
+absl::Time Move(ReminderTable& table, const char* cron, const char* zone) {
+  EXPECT_TRUE(
+      table.Reschedule({.name = "bell", .due = kStart, .cron = cron, .time_zone = zone}).ok());
+  return table.Find("bell")->due;
+}
+
+TEST(ChangedSchedule, OfACalendarSkipsNoRunAndDoublesNoneAlsoIfItIsTakenBack) {
+  constexpr char kEast[] = "America/New_York", kWest[] = "America/Los_Angeles";
+  struct Change {
+    const char *cron, *zone, *served, *new_cron, *new_zone, *next;
+  };
+  const Change changes[] = {
+      {"0 3 1 * *", "UTC", "2030-01-01 03:00Z", "0 2 1 * *", "UTC", "2030-02-01 02:00Z"},
+      {"0 2 1 * *", "UTC", "2030-01-01 02:00Z", "0 3 1 * *", "UTC", "2030-02-01 03:00Z"},
+      {"0 0 1 * *", "UTC", "2030-02-01 00:00Z", "0 0 28 * *", "UTC", "2030-03-28 00:00Z"},
+      {"0 0 20 * *", "UTC", "2030-01-20 00:00Z", "0 0 1 * *", "UTC", "2030-02-01 00:00Z"},
+      {"0 0 * * 1", "UTC", "2030-01-07 00:00Z", "0 0 * * 5", "UTC", "2030-01-18 00:00Z"},
+      {"0 0 * * 1", "UTC", "2030-01-07 00:00Z", "0 6 * * *", "UTC", "2030-01-08 06:00Z"},
+      {"0 9,17 * * *", "UTC", "2030-01-07 09:00Z", "0 10,18 * * *", "UTC", "2030-01-07 18:00Z"},
+      {"0 23 * * *", "UTC", "2030-01-07 23:00Z", "0 1 * * *", "UTC", "2030-01-08 01:00Z"},
+      {"0 * * * *", "UTC", "2030-01-07 09:00Z", "30 * * * *", "UTC", "2030-01-07 10:30Z"},
+      {"0 0 * * *", kEast, "2030-01-07 00:00-05:00", "0 0 * * *", kWest, "2030-01-08 00:00-08:00"},
+      {"0 0 * * *", kWest, "2030-01-07 00:00-08:00", "0 0 * * *", kEast, "2030-01-08 00:00-05:00"},
+      {"0 * * * *", kEast, "2030-01-07 09:00Z", "0 * * * *", kWest, "2030-01-07 10:00Z"},
+  };
+  for (const Change& change : changes) {
+    SCOPED_TRACE(std::string(change.cron) + " to " + change.new_cron + " in " + change.new_zone);
+    ReminderTable table = AfterARun(change.cron, change.zone, change.served);
+    const absl::Time unchanged = table.Find("bell")->due;
+    EXPECT_EQ(Move(table, change.new_cron, change.new_zone), LocalTimeOf(change.next));
+    table = ReminderTable::Decode(table.Encode());
+    EXPECT_EQ(Move(table, change.cron, change.zone), unchanged);
+  }
+}
+
+TEST(ChangedSchedule, OfAPeriodCountsFromTheLastRunButKeepsAChosenFirstTime) {
+  ReminderTable table = With(CatchUp::kAll);
+  ASSERT_TRUE(table.Reschedule({"bell", kStart + absl::Hours(1), 5 * kMinute}).ok());
+  EXPECT_EQ(table.NextWake().at, kStart);
+  table.Advance(table.Due(kStart).value());
+  ASSERT_TRUE(table.Reschedule({"bell", kStart + absl::Hours(1), 2 * kMinute}).ok());
+  EXPECT_EQ(table.NextWake().at, kStart + 2 * kMinute);
+}
+
+TEST(ChangedSchedule, CountsATurnThatBeganBeforeTheChangeOnce) {
+  ReminderTable table = AfterARun("0 2 1 * *", "UTC", "2030-01-01 02:00Z");
+  const ReminderTable::Firing february = table.Due(LocalTimeOf("2030-02-01 02:00Z")).value();
+  Move(table, "0 3 1 * *", "UTC");
+  for (int i = 0; i < 2; ++i) {
+    table.Advance(february);
+    EXPECT_EQ(table.NextWake().at, LocalTimeOf("2030-03-01 03:00Z"));
+  }
+}
+
 }  // namespace
 }  // namespace troupe
