@@ -127,6 +127,9 @@ class ActorAccess {
   };
   virtual void NoteFailing(Failing work) = 0;
 
+  // Throws FAILED if the actor is only one of a backup that is being checked (checks_rows.h).
+  virtual void RequireNode() const {}
+
  protected:
   ~ActorAccess() = default;
 };

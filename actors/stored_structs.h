@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "capnp/schema.h"
 #include "kj/function.h"
@@ -26,6 +27,13 @@ template <typename Interface>
 inline bool has_maps = false;
 template <typename Interface>
 inline const bool kSetsHasMaps = (has_maps<Interface> = true);
+
+// The structs and enums that the program's workflows may record. A function for workflows may serve
+// any actor type, so all of them are part of the outline of each type that has workflows. The list
+// is complete before main().
+std::vector<capnp::Schema>& RecordedSchemas();
+template <typename Schema>
+inline const bool kIsRecorded = (RecordedSchemas().push_back(capnp::Schema::from<Schema>()), true);
 
 }  // namespace internal
 

@@ -50,7 +50,10 @@ class ActorParts final : public ActorAccess {
       : self(self), kept(kept), calls(calls), mailbox(mailbox), origins(origins), owner_(owner) {}
   ~ActorParts();
   KJ_DISALLOW_COPY(ActorParts);
-  static ActorParts& Of(ActorAccess& access) { return static_cast<ActorParts&>(access); }
+  static ActorParts& Of(ActorAccess& access) {
+    access.RequireNode();
+    return static_cast<ActorParts&>(access);
+  }
 
   // Reads the savepoint, and checks that the program has the modules of the actor's rows.
   void Load();

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/authorizer.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/workflow_ids.h"
 #include "troupe/membership/map/outline.h"
@@ -34,11 +35,23 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
     const auto annotations = method.getProto().getAnnotations();
     const bool is_for_workflows =
         Has(annotations, kSignalAnnotation) || IsResultInterface(schema.getProto().getId());
-    type.methods[{schema.getProto().getId(), method.getOrdinal()}] = MethodInfo{
-        absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-        Has(annotations, kReadOnly), annotations, is_for_workflows ? kWorkflowsTable : TableId{0}};
+    type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
+        MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
+                   Has(annotations, kReadOnly),
+                   annotations,
+                   is_for_workflows ? kWorkflowsTable : TableId{0},
+                   std::make_shared<const KnownFields>(method.getParamType()),
+                   std::make_shared<const KnownFields>(method.getResultType())};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
+}
+
+// Answers and histories keep declared errors.
+std::vector<capnp::Schema> StoredById(const ActorType& type) {
+  std::vector<capnp::Schema> schemas;
+  if (type.call_workflow != nullptr) schemas = internal::RecordedSchemas();
+  for (const MethodError& error : type.errors) schemas.push_back(error.schema);
+  return schemas;
 }
 
 void CountStoredFields(ActorType& type) {
@@ -64,7 +77,7 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   AddMethods(schema, type);
   type.interface_outline = OutlineOf(schema);
   type.outline = OutlineOfType(schema, type.state, type.stored.by_name, type.stored.maps,
-                               type.options.state_version);
+                               type.options.state_version, StoredById(type));
   CountStoredFields(type);
   type.idle_timeout = type.options.idle_timeout;
   if (const auto life = type.options.expire_after) {

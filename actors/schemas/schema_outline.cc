@@ -1,6 +1,7 @@
 #include "troupe/actors/schemas/schema_outline.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/any.h"
 #include "capnp/message.h"
+#include "troupe/actors/names/renamed.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
@@ -44,6 +46,8 @@ std::string Quoted(const std::string& name) {
 
 class Writer {
  public:
+  Writer() { out_.declares_renames = true; }
+
   void AddRoot(const std::string& use, capnp::Schema schema) { out_.roots[use] = Use(schema); }
   void AddMap(const std::string& name, const std::string& code) {
     out_.maps[Quoted(name)] = {code.empty() ? OutlineParts::kAnyCode : code};
@@ -71,6 +75,10 @@ class Writer {
 
  private:
   using Declaration = OutlineParts::Declaration;
+  struct Group {
+    std::string prefix;  // Of the names of its fields, such as "power.".
+    std::set<std::string> former_names;
+  };
 
   // Returns the name by which the outline refers to `schema`, such as "#3". A generic struct is
   // declared once for each list of arguments.
@@ -87,37 +95,43 @@ class Writer {
       out.kind = 'i';
       for (auto method : schema.asInterface().getMethods()) {
         out.items[method.getOrdinal()] = {
-            method.getProto().getName().cStr(),
-            {Use(method.getParamType()), Use(method.getResultType())}};
+            .name = method.getProto().getName().cStr(),
+            .types = {Use(method.getParamType()), Use(method.getResultType())},
+            .other_names = FormerNames(method.getProto().getAnnotations())};
       }
     } else if (schema.getProto().isEnum()) {
       out.kind = 'e';
-      for (auto one : schema.asEnum().getEnumerants())
-        out.items[one.getOrdinal()] = {one.getProto().getName().cStr()};
+      for (auto one : schema.asEnum().getEnumerants()) {
+        out.items[one.getOrdinal()] = {.name = one.getProto().getName().cStr(),
+                                       .other_names = FormerNames(one.getProto().getAnnotations())};
+      }
     } else {
       // A box means the same as any other struct with this field.
       const ValueForm form = FormOf(schema.asStruct());
       if (form != ValueForm::kPlain && form != ValueForm::kBox)
         out.name.insert(0, Declaration::kBuiltIn);
-      AddFields(schema.asStruct(), "", "", out);
+      AddFields(schema.asStruct(), {}, "", out);
     }
     return out;
   }
 
   // Fields of groups are numbered together with the struct's own fields. `branch` lists the tags of
   // the unions around `schema`.
-  void AddFields(capnp::StructSchema schema, const std::string& prefix, const std::string& branch,
+  void AddFields(capnp::StructSchema schema, const Group& group, const std::string& branch,
                  Declaration& out) {
     for (auto field : schema.getFields()) {
       const auto proto = field.getProto();
-      const std::string name = absl::StrCat(prefix, proto.getName().cStr());
+      const std::string name = absl::StrCat(group.prefix, proto.getName().cStr());
+      std::set<std::string> former = FormerNames(proto.getAnnotations());
+      for (const std::string& former_group : group.former_names)
+        former.insert(absl::StrCat(former_group, ".", proto.getName().cStr()));
       std::string tags = branch;
       const uint16_t tag = proto.getDiscriminantValue();
       if (tag != capnp::schema::Field::NO_DISCRIMINANT)
         absl::StrAppend(&tags, "/", schema.getProto().getStruct().getDiscriminantOffset(), "=",
                         tag);
       if (proto.isGroup()) {
-        AddFields(field.getType().asStruct(), name + ".", tags, out);
+        AddFields(field.getType().asStruct(), {name + ".", former}, tags, out);
         continue;
       }
       const auto ordinal = proto.getOrdinal();  // Parameters have no number, only a position.
@@ -125,7 +139,9 @@ class Writer {
           name,
           {TypeOf(field.getType())},
           absl::StrCat(proto.getSlot().getOffset(), tags),
-          DefaultOf(proto.getSlot().getDefaultValue())};
+          DefaultOf(proto.getSlot().getDefaultValue()),
+          false,
+          std::move(former)};
     }
   }
 
@@ -183,13 +199,18 @@ Outlines OutlinesFrom(capnp::InterfaceSchema schema) {
 std::string OutlineOfType(capnp::InterfaceSchema interface,
                           std::optional<capnp::StructSchema> state,
                           const std::map<std::string, capnp::StructSchema>& stored,
-                          const std::map<std::string, std::string>& maps, uint32_t state_version) {
+                          const std::map<std::string, std::string>& maps, uint32_t state_version,
+                          std::vector<capnp::Schema> by_id) {
   Writer writer;
   writer.SetVersion(state_version);
   for (const auto& [name, code] : maps) writer.AddMap(name, code);
   writer.AddInterface(interface);
   if (state) writer.AddRoot("state", *state);
   for (const auto& [name, schema] : stored) writer.AddRoot(RootOfStored(name), schema);
+  // The order in which a program lists them depends on its linker.
+  std::ranges::sort(by_id, {}, [](capnp::Schema schema) { return schema.getProto().getId(); });
+  for (const capnp::Schema schema : by_id)
+    writer.AddRoot(absl::StrCat(OutlineParts::kById, absl::Hex(schema.getProto().getId())), schema);
   return writer.Finish();
 }
 

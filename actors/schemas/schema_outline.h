@@ -31,11 +31,13 @@ Outlines OutlinesFrom(capnp::InterfaceSchema schema);
 
 // Returns the outline of all that a cluster stores for an actor type. That includes the interface,
 // because calls and answers are stored, too. `stored` and `maps` are those of StoredStructs.
+// `by_id` are the structs and enums that are stored under their ids: declared errors, and what
+// workflows record.
 std::string OutlineOfType(capnp::InterfaceSchema interface,
                           std::optional<capnp::StructSchema> state,
                           const std::map<std::string, capnp::StructSchema>& stored = {},
                           const std::map<std::string, std::string>& maps = {},
-                          uint32_t state_version = 0);
+                          uint32_t state_version = 0, std::vector<capnp::Schema> by_id = {});
 
 // Returns the name under which an outline lists the values of the map `name`.
 std::string RootOfStored(const std::string& name);

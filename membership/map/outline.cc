@@ -15,13 +15,18 @@
 // The lines of an outline:
 //
 //   v NUMBER                           the version, unless it is 0
+//   k                                  the programs have declared their renames
 //   m CODE NAME                        a map. A dropped one has `x` in place of `m`.
 //   r TYPE USE                         a root
 //   s NAME, e NAME, i NAME             a declaration, which its items follow
 //   f NUMBER NAME TYPES PLACE VALUE    an item. A dropped one has `d` in place of `f`.
+//   n NAME,NAME                        the other names of the item before it
 
 namespace troupe {
 namespace {
+
+// Each name of an item is compared with each name of its counterpart, and a client may send any.
+constexpr size_t kOtherNamesMax = 32;
 
 // Merges two outlines. It walks both from their roots in step, and pairs the declarations that it
 // reaches by the same path. Each pair becomes one declaration of the result.
@@ -32,6 +37,7 @@ class OutlineMerge {
 
   absl::StatusOr<std::string> Run() {
     merged_.version = std::max(older_.version, newer_.version);
+    merged_.declares_renames = older_.declares_renames || newer_.declares_renames;
     if (auto s = MergeMaps(); !s.ok()) return s;
     std::map<std::string, std::pair<std::string, std::string>> roots;
     for (const auto& [use, type] : older_.roots) roots[use].first = type;
@@ -134,6 +140,20 @@ class OutlineMerge {
     return StemOf(a).ends_with(StemOf(b)) || StemOf(b).ends_with(StemOf(a));
   }
 
+  static bool ShareName(const Item& a, const Item& b) {
+    const auto names_b = [&b](const std::string& name) {
+      return IsSameName(name, b.name) || std::ranges::any_of(b.other_names, [&](const auto& other) {
+               return IsSameName(name, other);
+             });
+    };
+    return names_b(a.name) || std::ranges::any_of(a.other_names, names_b);
+  }
+  // The field of a box in a map or an optional has no name of the user's.
+  bool IsBox(const Declaration& one) const {
+    return origin_.is_within_built_in && one.kind == 's' && one.items.size() == 1 &&
+           one.items.begin()->second.name == "value";
+  }
+
   // Returns the type in the merged outline, or "" if Cap'n Proto does not allow the change from `a`
   // to `b`. An empty argument means that this side lacks the item.
   std::string MergeTypes(std::string a, std::string b) {
@@ -213,19 +233,29 @@ class OutlineMerge {
         item.dropped = true;
       } else {
         const auto where = absl::StrCat(what, " ", number, " of ", b.name);
-        if (auto s = MergeItems(a.items.at(number), item, b.kind, where); !s.ok()) return s;
+        const Item& old = a.items.at(number);
+        // If a program in between has dropped the field, a new name means a new field.
+        const bool may_differ =
+            b.kind != 'i' && !old.dropped && (!older_.declares_renames || IsBox(a) || IsBox(b));
+        if (!may_differ && !ShareName(old, item)) return OtherName(old, item, where);
+        if (auto s = MergeItems(old, item, where); !s.ok()) return s;
       }
     }
     return out;
   }
 
-  // A field may be renamed freely. But if a program in between has dropped it, a new name probably
-  // means a new field, which would read the old field's values. A method must always keep its name.
-  absl::Status MergeItems(const Item& old, Item& item, char kind, const std::string& where) {
-    if ((kind == 'i' || old.dropped) && !IsSameName(old.name, item.name)) {
-      return Conflict(where, " is `", old.name, "` in ", sides_.older, " and `", item.name, "` in ",
-                      sides_.newer);
-    }
+  // The item may be a new one, which would get the values or the stored calls of the old one.
+  absl::Status OtherName(const Item& old, const Item& item, const std::string& where) const {
+    return Conflict(where, " is `", old.name, "` in ", sides_.older, " and `", item.name, "` in ",
+                    sides_.newer, ". If it still means the same, write $Troupe.renamed(\"",
+                    old.name, "\") after it");
+  }
+
+  absl::Status MergeItems(const Item& old, Item& item, const std::string& where) {
+    // The merged outline keeps all names, so that an update can be taken back.
+    item.other_names.insert(old.other_names.begin(), old.other_names.end());
+    if (!IsSameName(old.name, item.name)) item.other_names.insert(old.name);
+    item.other_names.erase(item.name);
     const auto differs = [&](const char* how) {
       return Conflict("`", item.name, "`, ", where, ", ", how, InBoth());
     };
@@ -259,22 +289,30 @@ class OutlineMerge {
 OutlineParts OutlineParts::Parse(std::string_view text) {
   OutlineParts out;
   const auto is_type = [](const std::string& type) { return type.size() <= kTextBytesMax; };
+  Item* last = nullptr;  // The item of the line before.
   for (const auto line : absl::StrSplit(absl::string_view(text.data(), text.size()), '\n')) {
+    Item* const item = std::exchange(last, nullptr);
     const std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
     unsigned number = 0;
     if (words.size() >= 3 && words[0] == "r" && is_type(words[1])) {
       out.roots[absl::StrJoin(words.begin() + 2, words.end(), " ")] = words[1];
     } else if (words.size() >= 3 && (words[0] == "m" || words[0] == "x")) {
       out.maps[absl::StrJoin(words.begin() + 2, words.end(), " ")] = {words[1], words[0] == "x"};
+    } else if (words.size() == 1 && words[0] == "k") {
+      out.declares_renames = true;
+    } else if (words.size() == 2 && words[0] == "n" && item != nullptr) {
+      for (const auto name : absl::StrSplit(words[1], ',', absl::SkipEmpty())) {
+        if (item->other_names.size() < kOtherNamesMax) item->other_names.emplace(name);
+      }
     } else if (words.size() == 2 && words[0] == "v" && absl::SimpleAtoi(words[1], &number)) {
       out.version = number;
     } else if (words.size() == 2 && (words[0] == "s" || words[0] == "e" || words[0] == "i")) {
       out.declarations.push_back({words[0][0], words[1]});
     } else if (words.size() == 6 && (words[0] == "f" || words[0] == "d") && is_type(words[3]) &&
                !out.declarations.empty() && absl::SimpleAtoi(words[1], &number)) {
-      out.declarations.back().items[number] = {words[2],
-                                               absl::StrSplit(words[3], ',', absl::SkipEmpty()),
-                                               words[4], words[5], words[0] == "d"};
+      last = &out.declarations.back().items[number];
+      *last = {words[2], absl::StrSplit(words[3], ',', absl::SkipEmpty()), words[4], words[5],
+               words[0] == "d"};
     }
   }
   return out;
@@ -282,6 +320,7 @@ OutlineParts OutlineParts::Parse(std::string_view text) {
 
 std::string OutlineParts::ToText() const {
   std::string out = version == 0 ? "" : absl::StrCat("v ", version, "\n");
+  if (declares_renames) out += "k\n";
   for (const auto& [name, map] : maps)
     absl::StrAppend(&out, map.dropped ? "x " : "m ", map.code, " ", name, "\n");
   for (const auto& [use, type] : roots) absl::StrAppend(&out, "r ", type, " ", use, "\n");
@@ -291,6 +330,8 @@ std::string OutlineParts::ToText() const {
       const std::string types = item.types.empty() ? "," : absl::StrJoin(item.types, ",");
       absl::StrAppend(&out, item.dropped ? "d " : "f ", number, " ", item.name, " ", types, " ",
                       item.place, " ", item.value, "\n");
+      if (!item.other_names.empty())
+        absl::StrAppend(&out, "n ", absl::StrJoin(item.other_names, ","), "\n");
     }
   }
   return out;
@@ -322,6 +363,7 @@ uint64_t RankOf(std::string_view outline) {
   uint64_t rank = uint64_t{parts.version} << 32;
   std::vector<std::string> deeper;
   for (const auto& [use, type] : parts.roots) {
+    if (use.starts_with(OutlineParts::kById)) continue;  // It is kept byte for byte.
     const OutlineParts::Declaration* root = parts.Find(type);
     if (use != "state" || root == nullptr) {
       deeper.push_back(type);  // An interface adds nothing.

@@ -1,6 +1,6 @@
 // Outline: the part of a schema on which all programs must agree that read each other's messages
-// or stored state: the number, type, place and default value of each field, and the number of each
-// method.
+// or stored state: the number, name, type, place and default value of each field, and the number
+// and name of each method.
 //
 // Pure. An outline is a short text, which actors/schemas/schema_outline.h makes from a schema. Two
 // outlines fit if they agree on all items that both have. Structs are compared by where they are
@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,8 @@ struct OutlineParts {
     std::string place = "-";
     std::string value = "-";  // Stands for a field's default value.
     bool dropped = false;     // Only an earlier program had the item.
+    // The names that $Troupe.renamed lists, and those that the item has had in other programs.
+    std::set<std::string> other_names = {};
   };
   struct Declaration {
     char kind = 's';  // 's' for a struct, 'e' for an enum, 'i' for an interface.
@@ -51,10 +54,15 @@ struct OutlineParts {
     bool dropped = false;
   };
 
+  // Begins the use of a type that is stored under its id, such as the result of a step.
+  static constexpr char kById[] = "type ";
+
   std::map<std::string, std::string> roots;  // The type of each use, such as "state".
   std::vector<Declaration> declarations;
   std::map<std::string, Map> maps;  // By their names, in quotes.
   uint32_t version = 0;             // ActorTypeOptions::state_version.
+  // False in the outlines of 1.0.0-rc.1, whose programs could rename fields without saying so.
+  bool declares_renames = false;
 
   // Returns null if `type` is no declaration, or if that was cut off a long outline.
   const Declaration* Find(const std::string& type) const;

@@ -1,6 +1,8 @@
 #include "troupe/workflows/recorded_value.h"
 
+#include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe::recorded {
 namespace {
@@ -24,6 +26,13 @@ uint64_t TakeNumber(std::string_view& in) {
     if (byte < 0x80) return number;
   }
   ThrowCut();
+}
+
+// As a bug, it makes the workflow stuck, instead of letting it fail and compensate.
+void ThrowNarrowed(uint64_t number) {
+  Throw(AsBug(Failed(absl::StrCat("its history has the number ", static_cast<int64_t>(number),
+                                  ", which is too large or small for the type that its code now "
+                                  "uses: run the earlier code, or use a wider type"))));
 }
 
 void PutText(std::string_view text, std::string& out) {

@@ -3,7 +3,8 @@
 // The types are bool, numbers, enums, strings, times, durations, refs and the generated values of
 // structs, and optionals, pairs, tuples, vectors, sets and maps of these. The bytes are stored, so
 // their format must never change. They do not say their type: a step records the TagOf() its type
-// instead, so that a replay with another type is noticed. Pure. Only for workflow.h.
+// instead, so that a replay with another type is noticed. The cluster compares the schemas of the
+// structs and enums in a tag, as it does those of a state. Pure. Only for workflow.h.
 #pragma once
 
 #include <bit>
@@ -16,6 +17,7 @@
 
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/stored_structs.h"
 
 namespace troupe::recorded {
 
@@ -46,6 +48,7 @@ void PutDuration(absl::Duration duration, std::string& out);
 uint64_t TakeNumber(std::string_view& in);
 std::string_view TakeText(std::string_view& in);
 absl::Duration TakeDuration(std::string_view& in);
+[[noreturn]] void ThrowNarrowed(uint64_t number);
 
 // The letters are part of the tags.
 enum class Kind : char {
@@ -104,7 +107,11 @@ template <typename T>
 std::string TagOf() {
   constexpr Kind kKind = KindOf<T>();
   std::string tag(1, static_cast<char>(kKind));
-  if constexpr (kKind == Kind::kStruct) PutNumber(capnp::typeId<Struct<T>>(), tag);
+  if constexpr (kKind == Kind::kStruct) {
+    (void)&internal::kIsRecorded<Struct<T>>;
+    PutNumber(capnp::typeId<Struct<T>>(), tag);
+  }
+  if constexpr (requires { capnp::schemas::EnumInfo<T>::typeId; }) (void)&internal::kIsRecorded<T>;
   if constexpr (kKind == Kind::kOptional || kKind == Kind::kList)
     tag += TagOf<typename T::value_type>();
   if constexpr (kKind == Kind::kTuple) {
@@ -145,7 +152,12 @@ T Take(std::string_view& in, [[maybe_unused]] const kj::Own<CallOrigin>& origin)
   constexpr Kind kKind = KindOf<T>();
   static_assert(kKind != Kind::kText || std::is_same_v<T, std::string>,
                 "use std::string, which owns its text");
-  if constexpr (kKind == Kind::kInteger) return static_cast<T>(TakeNumber(in));
+  if constexpr (kKind == Kind::kInteger) {
+    // All integers have one tag, so that a later build may widen them.
+    const uint64_t number = TakeNumber(in);
+    if (static_cast<uint64_t>(static_cast<T>(number)) != number) ThrowNarrowed(number);
+    return static_cast<T>(number);
+  }
   if constexpr (kKind == Kind::kFloat) return static_cast<T>(std::bit_cast<double>(TakeNumber(in)));
   if constexpr (kKind == Kind::kText) return T(TakeText(in));
   if constexpr (kKind == Kind::kTime) return absl::UnixEpoch() + TakeDuration(in);

@@ -10,6 +10,7 @@
 #include "capnp/serialize.h"
 #include "names.h"
 #include "schema.h"
+#include "troupe/actors/names/renamed.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -177,6 +178,7 @@ class Expansion {
     method.setResultBrand(workflow.getResultBrand());
     method.initAnnotations(1)[0].setId(annotation::kReadOnly);
     method.getAnnotations()[0].initValue().setVoid();
+    RenameLike(workflow, "Result", method);
 
     auto params = AddNew(params_id, prefix, method_name + "Result$Params").initStruct();
     params.setPointerCount(1);
@@ -193,11 +195,26 @@ class Expansion {
 
     if (!starts_again) return;
     methods[1].setName((method_name + "Again").c_str());
+    RenameLike(workflow, "Again", methods[1]);
     methods[1].setCodeOrder(1);
     methods[1].setParamStructType(again_params_id);
     methods[1].setResultStructType(kWorkflowStartStruct);
     WriteAgainParams(schema_.Get(workflow.getParamStructType()).getStruct(),
                      AddNew(again_params_id, prefix, method_name + "Again$Params").initStruct());
+  }
+
+  // The methods that are named after a workflow are renamed with it.
+  void RenameLike(capnp::schema::Method::Reader workflow, const char* suffix,
+                  capnp::schema::Method::Builder method) {
+    std::string names;
+    for (const std::string& name : FormerNames(workflow.getAnnotations()))
+      names += (names.empty() ? "" : ",") + name + suffix;
+    if (names.empty()) return;
+    auto renamed = Grow<capnp::schema::Annotation>(
+        orphanage_, method.getAnnotations(),
+        [&](auto&& list) { method.adoptAnnotations(kj::mv(list)); });
+    renamed.setId(kRenamedAnnotation);
+    renamed.initValue().setText(names.c_str());
   }
 
   // Returns false if the workflow is malformed, or its author uses one of the two names.
