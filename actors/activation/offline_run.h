@@ -58,7 +58,7 @@ class OfflineRuns {
   ~OfflineRuns() noexcept(false);
 
   // Takes each row of the shard, before the first Find(), and keeps those of the shard's log.
-  void AddRow(ActorView row, std::string_view books);
+  void AddRow(ActorId row, std::string_view books);
   // Returns the run of the actor that is being checked, if it has one with effects. Destroy the
   // result after the actor's object, and before this object.
   std::unique_ptr<OfflineRun> Find(std::string_view books);

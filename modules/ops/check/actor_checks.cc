@@ -55,13 +55,15 @@ void ActorChecks::CheckShard(ShardId shard) {
   position_ = {shard, 0};
   ActorId owner;
   RowsById rows;
+  OfflineRuns runs(*this);
   for (const auto next = backup_.backup.open(shard); const auto page = next();) {
     for (const ActorUpdate& image : *page) {
+      if (image.actor.type == kRowType) runs.AddRow(ActorId(image.actor), image.books);
       const ActorView actor = OwnerOf(image.actor);
       if (!types_.readable.contains(actor.type)) continue;
       if (image.actor.type != kRowType) {
         CheckRowsOf(owner, std::exchange(rows, {}));
-        CheckState(image);
+        CheckActor(image, runs);
         continue;
       }
       if (!ActorView::Equal()(actor, owner))
@@ -102,17 +104,39 @@ void ActorChecks::CheckTable(TableId table) {
 }
 
 // Few classes read their rows in Load(), so these are looked up only then.
-void ActorChecks::CheckState(const ActorUpdate& image) {
+void ActorChecks::CheckActor(const ActorUpdate& image, OfflineRuns& runs) {
   std::optional<RowsById> rows;
   Select(ActorId(image.actor), [this, &rows](uint64_t id) {
     if (!rows) rows = ReadRowsOf(actor_->id());
     return FindRow(*rows, id);
   });
   Check("states", "its state", [&] { LoadState(image); });
+  const std::unique_ptr<OfflineRun> run = runs.Find(image.books);
+  if (run != nullptr) CheckRun(image, *run);
   actor_.reset();
 }
 
-void ActorChecks::LoadState(const ActorUpdate& image) {
+void ActorChecks::CheckRun(const ActorUpdate& image, OfflineRun& run) {
+  const std::string name = run.table() == 0 ? run.method() : "reminder or notice";
+  Judge("waiting methods", "its waiting " + name, [&]() -> Finding {
+    using enum CheckReport::Verdict;
+    actor_->BeginReplay(run);
+    auto object = LoadState(image);
+    ActorPart* part = nullptr;
+    KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] {
+                   if (run.table() != 0) part = actor_->FindPart(run.table());
+                 })) {
+      if (ErrorCodeOf(*error) != kNeedsNode) Throw(*error);
+      return {kUndecided, Words(*error)};
+    }
+    const auto [kind, why] = run.Replay(*object, part);
+    if (kind == OfflineRun::Verdict::Kind::kPauses)
+      return {kProblem, "it would be paused, because " + why};
+    return {kind == OfflineRun::Verdict::Kind::kFits ? kFits : kUndecided, why};
+  });
+}
+
+kj::Own<ActorBase> ActorChecks::LoadState(const ActorUpdate& image) {
   const TableSet tables = ActorBooks::Read(image.books, {}).summary.agenda.tables;
   for (TableId table = 1; table < kTablesMax; ++table) {
     if ((tables & SetOf(table)) == 0 || registry_.ModuleOf(table) != nullptr) continue;
@@ -120,11 +144,12 @@ void ActorChecks::LoadState(const ActorUpdate& image) {
         absl::StrCat("it has data of the module with table ", table, ", which this build lacks")));
   }
   auto object = MakeObject();
-  if (image.state.empty()) return;
+  if (image.state.empty()) return object;
   IncomingMessage state(Payload::Own(CopyWords(image.state)), Origin());
   const std::string why = WhyStateIsTooNew(actor_->type(), state, unknown_fields(), kThisBuild);
   if (!why.empty()) Throw(Failed(why));
   object->LoadState(state.root());
+  return object;
 }
 
 ActorChecks::RowsById ActorChecks::ReadRowsOf(const ActorId& owner) const {
@@ -138,27 +163,35 @@ ActorChecks::RowsById ActorChecks::ReadRowsOf(const ActorId& owner) const {
 
 std::string ActorChecks::NameOf(const ActorId& other) const {
   const ActorType* type = registry_.Find(other.type);
-  return type == nullptr ? troupe::NameOf(other, &names_)
-                         : absl::StrCat(type->name, "/", other.key);
+  return type == nullptr ? troupe::NameOf(other, &names_) : other.ToString(type->name);
 }
 
 void ActorChecks::Check(std::string_view kind, std::string_view item,
                         kj::FunctionParam<void()> check) {
+  Judge(kind, item, [&] {
+    check();
+    return Finding();
+  });
+}
+
+void ActorChecks::Judge(std::string_view kind, std::string_view item,
+                        kj::FunctionParam<Finding()> judge) {
   ++position_.item;
   if (position_ <= done_) return;
   const ActorType& type = actor_->type();
   report_.Begin(position_, absl::StrCat(std::string(kind), " of ", type.name),
                 absl::StrCat(actor_->Name(), ", ", std::string(item)), TimeLimitOf(type));
+  Finding finding;
   const auto failure = kj::runCatchingExceptions([&] {
     // The crash handler then names the actor above its stack trace.
     const UserCode::Scope scope(
         CodeOfActor(host(), type, actor_->id().key).For({.place = "the check of a backup"}));
-    check();
+    finding = judge();
   });
   using enum CheckReport::Verdict;
   KJ_IF_MAYBE (error, failure)
     return report_.End(ErrorCodeOf(*error) == kNeedsNode ? kNotChecked : kProblem, Words(*error));
-  report_.End(kFits);
+  report_.End(finding.verdict, finding.why);
 }
 
 }  // namespace troupe

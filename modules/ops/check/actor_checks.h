@@ -1,8 +1,8 @@
-// ActorChecks: goes through the actors of a backup, loads their states, and lets the modules check
-// their rows (actors/checks_rows.h).
+// ActorChecks: goes through the actors of a backup, loads their states, replays their waiting
+// methods, and lets the modules check their rows (actors/checks_rows.h).
 //
-// It holds one page of the backup and the rows of one actor at a time. It runs the user's code, so
-// it lives in a child process (backup_check.h).
+// It holds one page of the backup, the stored calls of one shard and the rows of one actor at a
+// time. It runs the user's code, so it lives in a child process (backup_check.h).
 #pragma once
 
 #include <map>
@@ -34,8 +34,15 @@ class ActorChecks final : private CheckedActor {
   void Select(ActorId id, ActorRows::Stored rows);
   void CheckRowsOf(const ActorId& owner, const RowsById& rows);
   void CheckTable(TableId table);
-  void CheckState(const ActorUpdate& image);
-  void LoadState(const ActorUpdate& image);
+  void CheckActor(const ActorUpdate& image, OfflineRuns& runs);
+  void CheckRun(const ActorUpdate& image, OfflineRun& run);
+  kj::Own<ActorBase> LoadState(const ActorUpdate& image);
+  struct Finding {
+    CheckReport::Verdict verdict = CheckReport::Verdict::kFits;
+    std::string why = {};
+  };
+  // Like Check(), for an item that may also return its verdict.
+  void Judge(std::string_view kind, std::string_view item, kj::FunctionParam<Finding()> judge);
   RowsById ReadRowsOf(const ActorId& owner) const;
   const UnknownFields* unknown_fields() const {
     return types_.readable.at(actor_->id().type).get();

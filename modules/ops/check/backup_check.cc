@@ -123,6 +123,8 @@ bool BuildFitsBackup(const Settings& settings, Registry& registry) {
   CheckReport report;
   const TypeComparison types = CompareTypes(info.types, registry, settings.List("retire"));
   for (const auto& [type, why] : types.problems) report.AddProblem(type, why);
+  for (const auto& [type, what] : types.warnings)
+    std::cout << "warning: " << type << ": " << what << std::endl;
   if (types.readable.empty() && types.problems.empty())
     Throw(
         Failed("this build hosts none of the backup's types, which are " + ListTypes(info.types)));
@@ -139,7 +141,10 @@ bool BuildFitsBackup(const Settings& settings, Registry& registry) {
   if (problems == 0 && report.not_checked() > 0)
     Throw(Failed("some of its actors need a running node: see the lines with \"not checked\""));
   if (problems == 0) {
-    std::cout << "this build fits the backup" << std::endl;
+    std::cout << "this build fits the backup";
+    if (report.undecided() > 0)
+      std::cout << ", but " << report.undecided() << " of its waiting methods could not be checked";
+    std::cout << std::endl;
   } else {
     std::cout << "this build does not fit the backup: " << problems
               << (problems == 1 ? " problem" : " problems") << std::endl;

@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -29,7 +28,7 @@ OfflineActor::OfflineActor(Host& host, Registry& registry, const ActorType& type
       type_(type),
       id_(std::move(id)),
       now_(now),
-      rows_(~TableSet(), std::move(rows)) {}
+      rows_(~TableSet(), std::move(rows), [this] { return run_ != nullptr; }) {}
 
 kj::Own<ActorBase> OfflineActor::MakeObject() {
   auto object = type_.make();
@@ -37,9 +36,12 @@ kj::Own<ActorBase> OfflineActor::MakeObject() {
   return object;
 }
 
-kj::Own<CallOrigin> OfflineActor::Origin() { return kj::refcounted<RefusingOrigin>(); }
+kj::Own<CallOrigin> OfflineActor::Origin() {
+  if (run_ != nullptr) return run_->Origin();
+  return kj::refcounted<RefusingOrigin>();
+}
 
-std::string OfflineActor::Name() const { return absl::StrCat(type_.name, "/", Printable(id_.key)); }
+std::string OfflineActor::Name() const { return id_.ToString(type_.name); }
 
 std::string OfflineActor::KeyBeside(std::string_view name) const {
   return troupe::KeyBeside(id_, name);
@@ -53,17 +55,27 @@ void* OfflineActor::FindProvided(ProvidedType wanted) const {
   return type_.provided->Find(wanted);
 }
 
-void OfflineActor::Refuse(std::string_view called) const { Throw(NeedsNode(called)); }
+void OfflineActor::Refuse(std::string_view called) const {
+  if (run_ != nullptr) run_->NoteNeedsNode(called);
+  Throw(NeedsNode(called));
+}
+
+OfflineRun& OfflineActor::RunFor(std::string_view called) const {
+  if (run_ == nullptr) Refuse(called);
+  return *run_;
+}
 
 // This is no refusal, because a node throws it, too: Load() does not run in a turn.
 void OfflineActor::Require(Turn, std::string_view called) const {
+  if (run_ != nullptr) return;
   Throw(Failed(absl::StrCat("it called ", std::string(called), " outside of its turns")));
 }
 
 ActorPart* OfflineActor::FindPart(TableId table) {
   const Module* module = registry_.ModuleOf(table);
   const auto* checks = dynamic_cast<const ChecksRows*>(module);
-  if (checks == nullptr || !checks->part_needs_only_rows()) return nullptr;
+  const bool needs_only_rows = checks != nullptr && checks->part_needs_only_rows();
+  if (module == nullptr || (run_ == nullptr && !needs_only_rows)) return nullptr;
   auto& part = parts_[table];
   if (part == nullptr) part = module->MakePart(*this);
   return part.get();

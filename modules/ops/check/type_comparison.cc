@@ -1,6 +1,7 @@
 #include "troupe/ops/check/type_comparison.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/hosted_types.h"
@@ -23,6 +24,19 @@ HostedType AsNodesWouldHost(const ActorType& type, const std::vector<HostedType>
           .starts_empty = type.starts_empty};
 }
 
+// The backup may be from before a rename that 1.0.0-rc.1 has allowed, or this build may replace a
+// field. Only the user can tell.
+void WarnOfUndeclaredRename(const HostedType& known, const ActorType& type, TypeComparison& out) {
+  OutlineParts of_backup = OutlineParts::Parse(known.outline.text());
+  if (std::exchange(of_backup.declares_renames, true)) return;
+  const auto strict = MergeOutlines(of_backup.ToText(), type.outline, {"the backup", "this build"});
+  if (strict.ok()) return;
+  out.warnings.push_back(
+      {type.name, absl::StrCat("the backup is from 1.0.0-rc.1, so a field with a new name gets the "
+                               "stored values of the old one: ",
+                               strict.status().message())});
+}
+
 void CompareType(const HostedType& known, const ActorType& type, const HostedType& hosted,
                  TypeComparison& out) {
   if (hosted.set_key() != known.set_key()) {
@@ -35,6 +49,7 @@ void CompareType(const HostedType& known, const ActorType& type, const HostedTyp
   const auto both = MergeOutlines(known.outline.text(), type.outline, {"the backup", "this build"});
   if (both.ok()) {
     out.readable[type.id] = UnknownFields::Compare(type.outline, *both);
+    WarnOfUndeclaredRename(known, type, out);
   } else {
     out.problems.push_back({type.name, absl::StrCat("its schema does not fit what the cluster "
                                                     "stores: ",

@@ -23,6 +23,7 @@ struct TypeComparison {
     std::string why;
   };
   std::vector<Problem> problems;
+  std::vector<Problem> warnings;  // These do not fail the check.
   // The types whose actors this build can read, each with the fields that it lacks, or null.
   std::map<uint64_t, std::unique_ptr<const UnknownFields>> readable;
   std::vector<HostedType> of_other_roles;  // Other programs host these.
