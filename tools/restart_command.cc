@@ -28,6 +28,7 @@ namespace {
 constexpr absl::Duration kStatusLimit = absl::Seconds(1);
 constexpr absl::Duration kLookEvery = absl::Milliseconds(200);
 constexpr absl::Duration kEndLimit = absl::Seconds(5);
+constexpr int kMeasureSecondsMax = 10;
 
 struct RestartOptions {
   ClusterAccess cluster;
@@ -54,6 +55,7 @@ class RollingRestart {
 
   void Run() {
     const std::vector<std::string> names = ChooseNodes();
+    if (watches() && judge_.NeedsPresentRates()) MeasurePresentRates();
     for (const std::string& name : names) {
       AwaitRoomFor(name);
       const uint64_t old_build = Row(name).build;
@@ -84,6 +86,13 @@ class RollingRestart {
       return !options_.only.empty() && std::ranges::count(options_.only, name) == 0;
     });
     return names;
+  }
+
+  void MeasurePresentRates() {
+    const int seconds = std::min(options_.watch_seconds, kMeasureSecondsMax);
+    std::cout << "measures for " << seconds << " s how much work fails already" << std::endl;
+    for (const absl::Time end = absl::Now() + absl::Seconds(seconds); absl::Now() < end;) Look();
+    judge_.OnPresentRates(report_);
   }
 
   bool IsWhole() const { return report_.healthy(); }
@@ -157,6 +166,7 @@ class RollingRestart {
       Look();
       if (const auto harm = judge_.FindHarm(report_)) ThrowHarm(*harm);
     } while (absl::Now() < begun + (std::ranges::any_of(report_.moves, arrives) ? 2 : 1) * time);
+    if (const auto slowness = judge_.FindSlowness(report_)) ThrowHarm(*slowness);
     const CallCounts counts = judge_.CallsOfNewProcess(report_);
     std::cout << absl::StrFormat("%s: watched for %.0f s: ", name,
                                  absl::ToDoubleSeconds(absl::Now() - begun))
@@ -234,8 +244,9 @@ int RunRestartCommand(const std::vector<std::string>& arguments) {
   Flags flags;
   flags.Number(
       "watch", options.watch_seconds, {0, 86400},
-      "Seconds to watch each node when it is back. The command stops at a crash, or if the "
-      "share of errors rises. With 0, it stops at neither.");
+      "Seconds to watch each node when it is back. The command stops at a crash, if more calls or "
+      "workflows fail, if more workflows get stuck or dead letters arise, or if calls get much "
+      "slower. With 0, it stops at none of these.");
   flags.Add({"only", "NODE,...", "", "names of nodes",
              "Restarts only these nodes, to try a build or to take it back."},
             [&options](const std::string& value) {

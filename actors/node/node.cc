@@ -24,6 +24,7 @@
 #include "troupe/actors/node/watchdog.h"
 #include "troupe/actors/node/worker_requests.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/host.h"
@@ -371,6 +372,9 @@ std::string Node::Impl::WhyNotReady() const {
   if (node->state != NodeState::kUp) return "the cluster has marked this node down";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
   if (std::string why = WhyMostShardsFail(*map, *node); !why.empty()) return why;
+  // A cluster that is merely held is ready, so that its operators can reach it.
+  if (Restoration::Of(*map).stage == Restoration::Stage::kFilling)
+    return "a restore runs, or was interrupted: run `troupe restore` again";
   // Links between nodes outlast their certificates, but no client could connect.
   Host& host = machine_.control();
   if (Security* const security = SecurityOf(host);
@@ -470,6 +474,7 @@ void Node::Impl::OnMap(const SharedMap& map) {
                                    {{"what", Describe(bug, *map)}});
   }
   bugs_logged_ = map->version;
+  ServiceBudget::Of(machine_.control()).copy = Restoration::Of(*map).LimitsOutside();
   if (boot_ != 0) {
     const auto* self = map->FindNode(options_.membership.node);
     if (self != nullptr && self->boot > boot_) {
@@ -761,6 +766,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     }
     WriteTally(sum.paused_runs, out.initPausedRuns());
     WriteTally(sum.dead_letters, out.initDeadLetters());
+    out.setNewDeadLetters(sum.new_dead_letters);
     auto types = out.initTypes(static_cast<unsigned>(registry_.types().size()));
     unsigned next_type = 0;
     for (const auto& [id, type] : registry_.types()) {

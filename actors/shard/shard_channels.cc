@@ -343,6 +343,7 @@ bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure)
 void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content& call,
                          const DeadLetter& dead) {
   dead_.Add(postmark, call, dead);
+  owner_.OnNewDeadLetter();
   MarkDirty();
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Error("a dead letter is kept: see `troupe dead-letters`",
@@ -395,7 +396,7 @@ void ShardChannels::OnMap() {
 }
 
 void ShardChannels::Tick(absl::Time now) {
-  if (shard_.takes_calls()) clients_.Expire(now);
+  if (shard_.takes_calls() && !shard_.cluster_is_held) clients_.Expire(now);
   // The shards of a worker begin together, but must not all write their logs at once.
   renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
   if (now >= renew_at_) {

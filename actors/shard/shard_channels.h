@@ -37,6 +37,7 @@ class ShardChannels final : private Deliveries::Owner,
     virtual AnswerQuotas& quotas() = 0;
     virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
     virtual void OnToldCallFailed() = 0;
+    virtual void OnNewDeadLetter() = 0;
 
    protected:
     ~Owner() = default;

@@ -11,6 +11,7 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/actors/worker/own_origin.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/service_budget.h"
 
@@ -85,6 +86,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   if (self_.map && map->version <= self_.map->version) return;
   const SharedMap before = std::exchange(self_.map, map);
   self_.introduction = std::move(introduction);
+  ServiceBudget::Of(self_.host).copy = Restoration::Of(*map).LimitsOutside();
   const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
   self_.suspects.OnMap(self_.Now(), WallNow(), map, self_.introduction.boot);
   Wake();
@@ -339,6 +341,7 @@ WorkerStatus Worker::status() const {
   out.slow = traffic_.SlowNodes();
   out.told_failures = told_failures_;
   for (const auto& [type, times] : times_) times.AddTo(type, out.calls);
+  out.new_dead_letters = new_dead_letters_;
   out.failovers = failovers_;
   out.flushes = self_.flushes;
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {

@@ -112,6 +112,7 @@ class Worker final : public WorkerBody,
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed() override { ++told_failures_; }
+  void OnNewDeadLetter() override { ++new_dead_letters_; }
   ParcelSink& parcels() override { return channels_; }
   Floors& floors() override { return channels_.floors(); }
   AnswerQuotas& quotas() override { return quotas_; }
@@ -181,6 +182,7 @@ class Worker final : public WorkerBody,
   Ticker ticker_;
   uint64_t ticks_ = 0;
   uint64_t told_failures_ = 0;
+  uint64_t new_dead_letters_ = 0;
   uint64_t failovers_ = 0;
   kj::TaskSet tasks_;
 };

@@ -81,6 +81,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
     if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
   }
   for (const auto& [method, figures] : more.calls) calls[method].Add(figures);
+  new_dead_letters += more.new_dead_letters;
   failovers += more.failovers;
   flushes.Add(more.flushes);
 }

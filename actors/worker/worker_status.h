@@ -45,6 +45,7 @@ struct WorkerStatus {
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
+  uint64_t new_dead_letters = 0;  // How many have arisen on this worker since its start.
   std::map<std::string, Tally> failing = {};  // See FailingWork. By ActorAccess::Failing::what.
   // The time of the newest backup that a replica on this worker knows of.
   absl::Time last_backup = absl::UnixEpoch();

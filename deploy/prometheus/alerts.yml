@@ -63,6 +63,14 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.type }} {{ $labels.method }} on {{ $labels.instance }} fail or are refused: see `troupe status`"
 
+      # Each node compares itself with its former build, during its first hour.
+      - alert: TroupeBuildWorse
+        expr: sum by(cluster, build, sign) (troupe_build_worse) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Build {{ $labels.build }} does worse than the former one on {{ $value }} nodes of cluster {{ $labels.cluster }} ({{ $labels.sign }}): see `troupe status`"
+
       - alert: TroupeNodesCrash
         expr: max by(cluster) (troupe_cluster_recent_crashes) > 0
         labels: { severity: warning }
@@ -115,6 +123,13 @@ groups:
           summary: "{{ $labels.what }} keeps failing in cluster {{ $labels.cluster }} ({{ $value }} of them): see `troupe status`"
 
       # For a backup each night, which may take some hours. A node without replicas knows of no backup.
+      - alert: TroupeClusterHeld
+        expr: troupe_cluster_held == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} was restored, and refuses writes until it is released"
+
       - alert: TroupeBackupOld
         expr: time() - (max by(cluster) (troupe_last_backup_timestamp_seconds) > 0) > 30 * 3600
         for: 5m

@@ -64,6 +64,12 @@ struct WorkflowInfo {
   build @14 :Text;                  # Of the program that has begun this generation.
   run @15 :Text;                    # As in the answer to its start.
   ending @16 :Bool;                 # It has not ended yet, but refuses signals.
+  markers @17 :List(Marker);        # The answers that it has got from Patched().
+
+  struct Marker {
+    name @0 :Text;
+    answer @1 :Bool;
+  }
 
   enum Status {
     running @0;

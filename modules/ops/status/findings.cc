@@ -408,6 +408,22 @@ void FindCrashingBuilds(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+void FindWorseBuilds(const StatusReport& report, std::vector<Finding>& out) {
+  std::map<uint64_t, std::vector<const NodeRow*>> worse;  // By build.
+  for (const NodeRow& node : report.nodes) {
+    if (!node.answer.worsening.empty()) worse[node.build].push_back(&node);
+  }
+  for (const auto& [build, nodes] : worse) {
+    std::vector<std::string> names;
+    for (const NodeRow* node : nodes) names.push_back(node->name);
+    out.push_back({Grade::kWarning,
+                   absl::StrCat("Build ", NameOfBuild(build),
+                                " does worse than the former build on ", JoinNames(names), ". On ",
+                                names.front(), ", ", nodes.front()->answer.worsening),
+                   "Unless the cause lies elsewhere, go back to the former build"});
+  }
+}
+
 void FindCrashes(const StatusReport& report, std::vector<Finding>& out) {
   if (report.crashes.empty()) return;
   const size_t count = report.crashes.size();
@@ -448,6 +464,27 @@ void FindDeadLetters(const StatusReport& report, std::vector<Finding>& out) {
        "Correct the cause, then see `troupe dead-letters`"});
 }
 
+void FindHold(const Restoration& restoration, std::vector<Finding>& out) {
+  if (restoration.stage == Restoration::Stage::kFilling) {
+    out.push_back({Grade::kBad, "A restore runs or was interrupted, so the cluster serves no calls",
+                   "If `troupe restore` has ended, run it again"});
+  } else if (restoration.held()) {
+    out.push_back({Grade::kWarning,
+                   "The cluster is held after a restore: it serves reads, but refuses writes, and "
+                   "nothing wakes, expires or is sent",
+                   restoration.is_copy ? "Run `troupe release --as-copy`"
+                                       : "Run `troupe release` with --as-service or --as-copy"});
+  }
+}
+
+void FindCopy(const Restoration& restoration, std::vector<Finding>& out) {
+  if (!restoration.is_copy || restoration.held()) return;
+  out.push_back({Grade::kGood, "This cluster is a copy, which reaches " +
+                                   (restoration.hosts.empty()
+                                        ? "no host outside"
+                                        : "only " + absl::StrJoin(restoration.hosts, ", "))});
+}
+
 }  // namespace
 
 std::vector<Finding> FindingsOf(const StatusReport& report) {
@@ -456,6 +493,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
              "It may be well: check the way from this machine to the nodes"}};
   }
   std::vector<Finding> out;
+  FindHold(report.restoration, out);
   FindSlow(report, out);
   FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
   FindCrashingBuilds(report, out);
@@ -464,6 +502,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindShards(report, out);
   FindPausedRuns(report, out);
   FindFailingCalls(report, out);
+  FindWorseBuilds(report, out);
   FindActors(report, out);
   FindMissingReplicas(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
@@ -478,6 +517,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
                                               ", and each of the ", report.shards, " shards has ",
                                               report.replicas_possible, " replicas")});
   }
+  FindCopy(report.restoration, out);
   return out;
 }
 

@@ -1,7 +1,6 @@
 #include "troupe/ops/status/rollout_judge.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,30 +11,10 @@ namespace {
 
 uint64_t ErrorsOf(const CallCounts& counts) { return counts.failed + counts.refused; }
 
-// Returns true if the share of errors has risen by enough to matter, and by more than chance would
-// explain. A service whose calls always fail now and then must be able to restart.
-bool HasRisen(const CallCounts& before, const CallCounts& after) {
-  constexpr uint64_t kErrorsMin = 3;
-  constexpr double kFactorMin = 1.2, kRiseMin = 0.01, kDeviationsMin = 3;
-  if (ErrorsOf(after) < kErrorsMin) return false;
-  const auto share_of = [](const CallCounts& counts) {
-    return static_cast<double>(ErrorsOf(counts)) /
-           static_cast<double>(std::max<uint64_t>(counts.calls, 1));
-  };
-  if (share_of(after) < kFactorMin * share_of(before) + kRiseMin) return false;
-  if (ErrorsOf(before) == 0) return true;
-  // The z-test for two proportions.
-  const double pooled = share_of(CallCounts(before) += after);
-  const double variance =
-      pooled * (1 - pooled) *
-      (1 / static_cast<double>(before.calls) + 1 / static_cast<double>(after.calls));
-  return share_of(after) - share_of(before) >= kDeviationsMin * std::sqrt(variance);
-}
-
 // Returns the builds that are worse than another one, by the strongest sign that tells them apart.
 // If no build is better than the others, their errors are the usual ones.
 std::set<uint64_t> FindBadBuilds(const StatusReport& report) {
-  std::set<uint64_t> all, crashing, failing, crashed;
+  std::set<uint64_t> all, crashing, failing, worse, crashed;
   for (const NodeRow& node : report.nodes) {
     const auto fails_here = [&node](const FailingMethod& method) {
       return std::ranges::count(method.nodes, node.name) > 0;
@@ -43,10 +22,11 @@ std::set<uint64_t> FindBadBuilds(const StatusReport& report) {
     all.insert(node.build);
     if (node.keeps_crashing) crashing.insert(node.build);
     if (std::ranges::any_of(report.failing, fails_here)) failing.insert(node.build);
+    if (!node.answer.worsening.empty()) worse.insert(node.build);
     if (std::ranges::count(report.crashes, node.build, &CrashRow::build) > 0)
       crashed.insert(node.build);
   }
-  for (const auto* builds : {&crashing, &failing, &crashed}) {
+  for (const auto* builds : {&crashing, &failing, &worse, &crashed}) {
     if (!builds->empty() && *builds != all) return *builds;
   }
   return {};
@@ -59,7 +39,31 @@ RolloutJudge::RolloutJudge(StatusReport before) : before_(std::move(before)) {
   for (const NodeRow& node : before_.nodes) {
     if (IsKnownToBeBad(node)) continue;
     for (const auto& [method, calls] : node.answer.methods) usual_[method] += calls.recent;
+    usual_work_.Add(node.answer);
   }
+}
+
+bool RolloutJudge::NeedsPresentRates() const {
+  return usual_work_.new_dead_letters > 0 ||
+         std::ranges::any_of(usual_work_.workflows, [](const auto& named) {
+           return named.second.failed + named.second.got_stuck > 0;
+         });
+}
+
+void RolloutJudge::OnPresentRates(const StatusReport& now) { present_work_ = WorkSinceBefore(now); }
+
+WorkDone RolloutJudge::WorkSinceBefore(const StatusReport& now) const {
+  WorkDone work;
+  for (const NodeRow& node : now.nodes) {
+    if (IsKnownToBeBad(node) || !node.answer.trouble.empty()) continue;
+    const auto then = std::ranges::find(before_.nodes, node.answer.boot, &NodeRow::boot);
+    if (then == before_.nodes.end()) {
+      work.Add(node.answer);
+    } else if (then->answer.trouble.empty()) {
+      work.Add(node.answer, then->answer);
+    }
+  }
+  return work;
 }
 
 std::vector<std::string> RolloutJudge::Order() const {
@@ -129,11 +133,25 @@ std::optional<std::string> RolloutJudge::FindHarm(const StatusReport& now) const
   }
   if (auto errors = FindRisingErrors(now)) return errors;
   if (std::ranges::any_of(now.nodes, [this](auto& node) { return IsKnownToBeBad(node); }))
-    return std::nullopt;  // The next two may be the work of that node.
+    return std::nullopt;  // What follows may be the work of that node.
+  std::vector<const WorkDone*> usual = {&usual_work_};
+  if (present_work_) usual.push_back(&*present_work_);
+  if (auto worse = FindWorseBackgroundWork(usual, WorkSinceBefore(now))) return worse->text;
   if (now.paused_runs.count > before_.paused_runs.count)
     return "more runs are paused than before; see `troupe runs`";
   if (now.suspended > before_.suspended)
     return "more actors are suspended than before; `troupe status` has the reasons";
+  return std::nullopt;
+}
+
+std::optional<std::string> RolloutJudge::FindSlowness(const StatusReport& now) const {
+  for (const NodeRow& node : now.nodes) {
+    if (!restarts_.contains(node.name)) continue;
+    WorkDone work;
+    work.Add(node.answer);
+    if (auto worse = FindSlowerCalls(usual_work_, work))
+      return absl::StrCat("on ", node.name, ", ", worse->text);
+  }
   return std::nullopt;
 }
 
@@ -158,7 +176,8 @@ std::optional<std::string> RolloutJudge::FindRisingErrors(const StatusReport& no
   for (const auto& [method, calls] : since) {
     const auto known = usual_.find(method);
     const CallCounts usual = known == usual_.end() ? CallCounts() : known->second;
-    if (!HasRisen(usual, calls.recent)) continue;
+    if (!HasRisen({ErrorsOf(usual), usual.calls}, {ErrorsOf(calls.recent), calls.recent.calls}))
+      continue;
     return absl::StrCat(
         ErrorsOf(calls.recent), " of ", calls.recent.calls, " calls of ",
         NameOfMethod(method, now.types), " have ",

@@ -37,7 +37,8 @@ Json JsonOf(const NodeRow& row) {
                            {"build", NameOfBuild(row.build)},
                            {"troupe_version", row.troupe_version},
                            {"known_format_level", row.known_level},
-                           {"keeps_crashing", row.keeps_crashing}});
+                           {"keeps_crashing", row.keeps_crashing},
+                           {"worsening", row.answer.worsening}});
   const auto& answer = row.answer;
   if (!answer.trouble.empty()) {
     return out.Add({{"answered", false}, {"trouble", answer.trouble}});
@@ -171,6 +172,8 @@ Json JsonOf(const StatusReport& report) {
   return Json::Object({{"cluster", report.cluster},
                        {"version", report.version},
                        {"format_level", report.format_level},
+                       {"held", report.restoration.held()},
+                       {"copy", report.restoration.is_copy},
                        {"summary", Summary(report)},
                        {"grade", NameOf(FindingsOf(report).front().grade)},
                        {"coordinator", report.coordinator},

@@ -181,6 +181,8 @@ void ListFailingMethods(StatusReport& report) {
 // All views of the status get their texts from here. Callers have chosen parts of many.
 std::string ShownText(capnp::Text::Reader text) { return Printable({text.begin(), text.size()}); }
 
+}  // namespace
+
 NodeAnswer ReadAnswer(const Payload& payload) {
   capnp::FlatArrayMessageReader reader(payload.words());
   auto frame = reader.getRoot<wire::StatusFrame>();
@@ -254,10 +256,13 @@ NodeAnswer ReadAnswer(const Payload& payload) {
     calls.unanswered = figures.getUnanswered();
     answer.call_figures[figures.getType()].Add(calls);
   }
+  for (auto one : frame.getWorkflows())
+    answer.workflows[ShownText(one.getMethod())] = {one.getEnded(), one.getFailed(),
+                                                    one.getGotStuck()};
+  answer.new_dead_letters = frame.getNewDeadLetters();
+  answer.worsening = ShownText(frame.getWorsening());
   return answer;
 }
-
-}  // namespace
 
 kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node,
                                      absl::Duration limit) {
@@ -328,6 +333,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   report.cluster = map.cluster.ToString();
   report.version = map.version;
   report.format_level = map.format_level;
+  report.restoration = Restoration::Of(map);
   report.coordinator = MostSay(answers);
   for (const auto& voter : map.voters) report.voters.push_back(voter.node);
   report.config = map.config;

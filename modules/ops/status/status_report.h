@@ -19,6 +19,8 @@
 #include "troupe/actors/shard/tally.h"
 #include "troupe/actors/worker/top_entry.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/restoration.h"
+#include "troupe/rpc/payload.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/machine_figures.h"
 
@@ -33,6 +35,13 @@ struct PastEvent {
   std::string subject;
   std::string text;
   bool is_trouble = false;
+};
+
+// What has become of the workflows of one method on a node.
+struct WorkflowCounts {
+  uint64_t ended = 0;
+  uint64_t failed = 0;  // Of these, the ones with an undeclared error.
+  uint64_t got_stuck = 0;
 };
 
 // The answer of one node, or the reason why it did not answer.
@@ -70,6 +79,10 @@ struct NodeAnswer {
   CallsByMethod methods = {};  // The same calls as in `call_figures`.
   // For how long the process has been running without a pause.
   absl::Duration steady_for = absl::InfiniteDuration();
+  // These two count from the start of the node.
+  std::map<std::string, WorkflowCounts> workflows = {};
+  uint64_t new_dead_letters = 0;
+  std::string worsening = {};  // See BuildWatch.
 };
 
 struct NodeRow {
@@ -130,6 +143,7 @@ struct StatusReport {
   std::string cluster;
   uint64_t version = 0;
   uint32_t format_level = 1;
+  Restoration restoration;
   std::string coordinator;  // The coordinator that most nodes name. Empty if none does.
   std::vector<std::string> voters;
   ClusterConfig config;
@@ -212,6 +226,8 @@ std::string NameOfMethod(const CallsByMethod::key_type& method,
 // other nodes according to `map`.
 void FindMoves(const ClusterState& map, StatusReport& report);
 StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers);
+// Reads a wire::StatusFrame. Throws if it is malformed.
+NodeAnswer ReadAnswer(const Payload& payload);
 // Asks one node for its status. If it does not answer within `limit`, NodeAnswer::trouble says why.
 kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node, absl::Duration limit);
 // Asks all nodes in the client's map for their status. Waits for each answer for at most `limit`.

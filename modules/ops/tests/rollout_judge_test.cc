@@ -141,5 +141,56 @@ TEST_F(RolloutJudgeTest, StopsAtABuildThatIsQuietOnlyBecauseItGetsNoPrimaries) {
   EXPECT_THAT(judge.FindCrash(report_), Optional(HasSubstr("which keeps crashing")));
 }
 
+TEST_F(RolloutJudgeTest, StopsAtTheFirstStuckWorkflowOrDeadLetterOfAServiceThatHadNone) {
+  Answer(a(), {100'000});
+  RolloutJudge judge(report_);
+  EXPECT_FALSE(judge.NeedsPresentRates());
+  Restart(judge, b(), 2);
+  Answer(a(), {100'000});
+  EXPECT_EQ(judge.FindHarm(report_), std::nullopt);
+  c().answer.new_dead_letters = 1;
+  EXPECT_THAT(judge.FindHarm(report_), Optional(HasSubstr("more dead letters")));
+  c().answer.workflows["Shop.order"].got_stuck = 1;
+  EXPECT_THAT(judge.FindHarm(report_), Optional(HasSubstr("workflows of Shop.order get stuck")));
+}
+
+TEST_F(RolloutJudgeTest, StopsAtFailingWorkflowsOnlyIfTheyFailMoreOftenThanJustBefore) {
+  WorkflowCounts& on_a = a().answer.workflows["Shop.order"];
+  on_a = {.ended = 100'000, .failed = 50};
+  RolloutJudge judge(report_);
+  ASSERT_TRUE(judge.NeedsPresentRates());
+  on_a = {.ended = 100'100, .failed = 70};  // A provider has had trouble for some minutes.
+  judge.OnPresentRates(report_);
+  Restart(judge, b(), 2);
+  b().answer.workflows["Shop.order"] = {.ended = 100, .failed = 22};
+  EXPECT_EQ(judge.FindHarm(report_), std::nullopt);
+  b().answer.workflows["Shop.order"] = {.ended = 200, .failed = 122};
+  EXPECT_THAT(judge.FindHarm(report_), Optional(HasSubstr("workflows of Shop.order have failed")));
+}
+
+TEST_F(RolloutJudgeTest, StopsIfMostCallsOfAMethodGetMuchSlower) {
+  const auto took = [](NodeRow& node, const char* method, absl::Duration time, int calls) {
+    while (calls-- > 0) node.answer.methods[{7, method}].totals.Note(time);
+  };
+  took(a(), "Shop.buy", absl::Milliseconds(5), 1000);
+  took(a(), "Shop.report", absl::Seconds(2), 100);
+  RolloutJudge judge(report_);
+  Restart(judge, b(), 2);
+  took(b(), "Shop.report", absl::Seconds(4), 100);
+  took(b(), "Shop.buy", absl::Milliseconds(20), 10);
+  took(b(), "Shop.buy", absl::Milliseconds(4400), 5);
+  EXPECT_EQ(judge.FindSlowness(report_), std::nullopt);
+  took(b(), "Shop.buy", absl::Milliseconds(4400), 5);
+  EXPECT_EQ(judge.FindSlowness(report_),
+            "on b, 10 of 20 calls of Shop.buy have taken more than 0.05 s, but 0 of 1000 before");
+}
+
+TEST_F(RolloutJudgeTest, TakesBackFirstANodeThatFindsItsBuildWorse) {
+  c().build = 2;
+  c().answer.worsening = "more dead letters arise";
+  RolloutJudge judge(report_);
+  EXPECT_THAT(judge.Order(), ElementsAre("c", "b", "a"));
+}
+
 }  // namespace
 }  // namespace troupe

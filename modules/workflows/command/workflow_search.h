@@ -23,5 +23,7 @@ int ForEachWorkflow(Connection& connection, const CallCommand& command,
 
 // Adds `troupe workflows`, which retries stuck workflows or lets them fail.
 void AddStuckWorkflowsCommand(ModuleCommands& modules);
+// Adds `troupe markers`, which lists the markers of Patched() and switches them.
+void AddMarkersCommand(ModuleCommands& modules);
 
 }  // namespace troupe

@@ -7,7 +7,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 #include "troupe/runtime/printable.h"
 #include "workflow_search.h"
 
@@ -45,6 +45,7 @@ void AddWorkflowsCommands(ModuleCommands& modules) {
   modules.help_entries["actors workflows"] = kWorkflowsEntry;
   modules.print_workflows = PrintWorkflows;
   AddStuckWorkflowsCommand(modules);
+  AddMarkersCommand(modules);
 }
 
 }  // namespace troupe

@@ -31,11 +31,13 @@ Markers::Markers(std::string stored, MarkerGuess guess)
     known_.emplace(name, Known{marker.answer != 0, marker.binds != 0});
 }
 
-std::optional<bool> Markers::Answer(std::string_view name, Asked when) {
+std::optional<bool> Markers::Answer(std::string_view name, Asked when,
+                                    absl::FunctionRef<bool()> is_on) {
   if (const auto given = given_.find(name); given != given_.end()) return given->second;
   if (given_.size() == kMarkersMax) return std::nullopt;
   const auto found = known_.find(name);
-  const Known known = found != known_.end() ? found->second : Known{when == Asked::kInNewWork};
+  const Known known =
+      found != known_.end() ? found->second : Known{when == Asked::kInNewWork && is_on()};
   bool answer = known.answer;
   if (when == Asked::kInReplay && !known.binds) {
     guessed_.emplace_back(name);
@@ -43,6 +45,12 @@ std::optional<bool> Markers::Answer(std::string_view name, Asked when) {
   }
   given_.emplace(name, answer);
   return answer;
+}
+
+std::map<std::string, bool> Markers::StoredAnswers() const {
+  std::map<std::string, bool> answers;
+  for (const auto& [name, known] : known_) answers[name] = known.answer;
+  return answers;
 }
 
 std::optional<MarkerGuess> Markers::OnDivergence(uint32_t steps) {

@@ -1,10 +1,11 @@
 // Markers: the answers that one workflow gets from Patched() (README.md, W11).
 //
-// A marker has one answer for each name and workflow. New work gets true. If a replay meets a
-// marker that has no answer yet, the workflow has passed this place in a build without the marker.
-// That build may have had the old code, or the new code with the marker forgotten, and only the
-// history knows which. So the answer is a guess: false at first, and true if the history does not
-// fit false. A replay has no effects, so a wrong guess costs only time.
+// A marker has one answer for each name and workflow. New work gets true if the marker is on
+// (marker_table.h). If a replay meets a marker that has no answer yet, the workflow has passed this
+// place in a build without the marker. That build may have had the old code, or the new code with
+// the marker forgotten, and only the history knows which. So the answer is a guess: false at first,
+// and true if the history does not fit false. A replay has no effects, so a wrong guess costs only
+// time.
 //
 // Pure. An object serves one replay, and the work that follows it.
 #pragma once
@@ -16,6 +17,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "absl/functional/function_ref.h"
 
 namespace troupe::workflows {
 
@@ -48,8 +51,11 @@ class Markers {
   Markers(std::string stored, MarkerGuess guess);
 
   enum class Asked : uint8_t { kInReplay, kInNewWork };
-  // Returns nothing if the workflow has asked for too many markers.
-  std::optional<bool> Answer(std::string_view name, Asked when);
+  // Returns nothing if the workflow has asked for too many markers. `is_on` is called only if new
+  // work asks for a marker that has no answer yet.
+  std::optional<bool> Answer(std::string_view name, Asked when, absl::FunctionRef<bool()> is_on);
+  // Returns the answers that the workflow had got when it was stored, by the names of the markers.
+  std::map<std::string, bool> StoredAnswers() const;
 
   // Call this if the replay differs from the history after so many steps. Returns the guess for the
   // next replay, or nothing if the search has failed. Guesses that reverse fewer answers come

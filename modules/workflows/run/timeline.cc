@@ -51,6 +51,12 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   out.setGeneration(record.generation);
   out.setFailedCompensations(record.failed_compensations);
   if (record.build != 0) out.setBuild(NameOfBuild(record.build).c_str());
+  const auto answers = Markers(record.markers, {}).StoredAnswers();
+  auto markers = out.initMarkers(static_cast<unsigned>(answers.size()));
+  for (unsigned i = 0; const auto& [name, answer] : answers) {
+    markers[i].setName(name.c_str());
+    markers[i++].setAnswer(answer);
+  }
 }
 
 // `outcome` is the input that has ended a call or an effect, or null.

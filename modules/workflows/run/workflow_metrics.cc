@@ -40,6 +40,11 @@ void WorkflowMetrics::CountEnd(const ActorType& type, const Record& record,
   found->second.failed_compensations += record.failed_compensations;
 }
 
+void WorkflowMetrics::CountStuck(const ActorType& type, const Record& record) {
+  const auto found = counts_.find({type.id, record.interface_id, record.method_id});
+  if (found != counts_.end()) ++found->second.got_stuck;
+}
+
 void WorkflowMetrics::AddStuck(const std::string& actor, const std::string& id,
                                absl::Time next_attempt) {
   const std::lock_guard lock(mutex_);
@@ -63,7 +68,19 @@ size_t WorkflowMetrics::Count() const {
   return next_attempts_.size();
 }
 
+void WorkflowMetrics::AddCounts(StatusOfNode& status) const {
+  auto list = status.frame.initWorkflows(static_cast<unsigned>(counts_.size()));
+  for (unsigned i = 0; const auto& [key, counts] : counts_) {
+    auto out = list[i++];
+    out.setMethod(absl::StrCat(counts.type, ".", counts.method).c_str());
+    out.setFailed(counts.ends[kFailed]);
+    for (const auto& end : counts.ends) out.setEnded(out.getEnded() + end);
+    out.setGotStuck(counts.got_stuck);
+  }
+}
+
 void WorkflowMetrics::AddStatus(StatusOfNode& status) const {
+  AddCounts(status);
   const std::lock_guard lock(mutex_);
   const size_t count = Count();
   if (count == 0) return;
@@ -96,7 +113,3 @@ void WorkflowMetrics::AddMetrics(MetricsText& out) const {
 }
 
 }  // namespace troupe::workflows
-
-std::unique_ptr<troupe::NodeExtension> troupe::Workflows::Extend(NodeSelf& node) const {
-  return std::make_unique<workflows::WorkflowMetrics>(node.machine().control(), node.registry());
-}

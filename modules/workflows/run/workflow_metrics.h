@@ -23,13 +23,15 @@
 
 namespace troupe::workflows {
 
-class WorkflowMetrics final : public NodeExtension, public MetricsSource {
+class WorkflowMetrics : public NodeExtension, public MetricsSource {
  public:
   WorkflowMetrics(Host& control, const TypeTable& types);
 
   // Call this once for each workflow that has ended. Takes no lock.
   void CountEnd(const ActorType& type, const Record& record, const Histories& histories,
                 const std::string& id);
+  // Call this when a workflow that was running gets stuck. Takes no lock.
+  void CountStuck(const ActorType& type, const Record& record);
 
   void AddStuck(const std::string& actor, const std::string& id, absl::Time next_attempt);
   void RemoveStuck(const std::string& actor, const std::string& id);
@@ -42,9 +44,11 @@ class WorkflowMetrics final : public NodeExtension, public MetricsSource {
     std::string method;
     std::array<std::atomic<uint64_t>, kEnds> ends = {};
     std::atomic<uint64_t> failed_compensations = 0;
+    std::atomic<uint64_t> got_stuck = 0;
   };
 
   void AddStatus(StatusOfNode& status) const override;
+  void AddCounts(StatusOfNode& status) const;
   void AddMetrics(MetricsText& out) const override;
   size_t Count() const;  // Forgets those that are overdue. The caller holds the lock.
 
