@@ -247,6 +247,8 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
   // The client's connection was to the old primary, so this call has nobody to answer. The client
   // sends it again, and gets the stored answer.
   auto call = kj::heap<InboundCall>(cut.header, params, cut.deadline, [](CallOutcome&&) {});
+  if (const ActorType* type = actors_.registry().Find(cut.header.actor.type))
+    call->method = type->FindMethod(cut.header.interface_id, cut.header.method_id);
   if (!clients_.Reopen(*call)) return {};
   return call;
 }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication.capnp.h"
@@ -273,6 +274,14 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
   const ActorType* type = self_.registry.Find(actor.type);
   if (type == nullptr) return call->Finish(Unimplemented(WhyNotHosted(actor, node(), map())));
   call->method = type->FindMethod(call->header().interface_id, call->header().method_id);
+  if (call->method != nullptr && !type->options.drop_unknown_fields) {
+    if (const auto unknown = call->method->params->FindUnknown(call->params())) {
+      // The caller tries the next node, which may have a newer program (P6.8).
+      return SendBack(*call,
+                      absl::StrCat("the parameters of ", call->method->name, " have ", *unknown,
+                                   " that the program on node ", node(), " lacks"));
+    }
+  }
   for (const auto& extension : extensions_) {
     extension->OnPoolCall(call);
     if (call.get() == nullptr) return;
