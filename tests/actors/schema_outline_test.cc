@@ -9,8 +9,10 @@
 #include <gtest/gtest.h>
 #include <kj/filesystem.h>
 
+#include <cstring>
 #include <string>
 
+#include "absl/strings/str_replace.h"
 #include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
@@ -24,7 +26,9 @@ using ::testing::IsEmpty;
 
 capnp::ParsedSchema ParseDeclarations(capnp::SchemaParser& parser,
                                       const std::string& declarations) {
-  static constexpr char kId[] = "@0xd0c1f2b3a4958677;\n";
+  static constexpr char kId[] =
+      "@0xd0c1f2b3a4958677;\n"
+      "annotation renamed @0xd3b8e61f7a4c902c (*) :Text;\n";  // As in troupe.capnp.
   auto directory = kj::newInMemoryDirectory(kj::nullClock());
   directory->openFile(kj::Path("a.capnp"), kj::WriteMode::CREATE)
       ->writeAll((kId + declarations).c_str());
@@ -86,16 +90,71 @@ TEST(SchemaOutline, OfAVersionWithMoreFits) {
               IsEmpty());
 }
 
-TEST(SchemaOutline, MayNameFieldsAgainAndWhatIsNoLongerUsed) {
+TEST(SchemaOutline, MayHaveNewNamesThatAreDeclaredAndMarkWhatIsNoLongerUsed) {
   EXPECT_THAT(Conflict(kFirst, R"(
     interface A {
-      deposit @0 (units :UInt64, by :Text) -> (balance :UInt64);
+      payIn @0 (units :UInt64 $renamed("amount"), by :Text) -> (balance :UInt64) $renamed("deposit");
       obsoleteWithdraw @1 (amount :UInt64) -> (balance :UInt64);
     }
-    struct S { total @0 :Int64; kind @1 :Kind; }
-    enum Kind { crimson @0; blue @1; }
+    struct S { total @0 :Int64 $renamed("all, sum"); kind @1 :Kind; }
+    enum Kind { crimson @0 $renamed("red"); blue @1; }
   )"),
               IsEmpty());
+}
+
+TEST(SchemaOutline, TellsANewNameThatIsNotDeclared) {
+  for (const auto& [name, other] : {std::pair{"sum @", "credit @"},
+                                    {"by :", "note :"},
+                                    {"balance :", "fee :"},
+                                    {"red @", "green @"},
+                                    {"deposit @", "burn @"}}) {
+    const std::string old(name, std::strlen(name) - 2);
+    EXPECT_THAT(Conflict(kFirst, absl::StrReplaceAll(kFirst, {{name, other}})),
+                HasSubstr("write $Troupe.renamed(\"" + old + "\")"));
+  }
+  EXPECT_NE(Conflict(kFirst, absl::StrReplaceAll(
+                                 kFirst, {{"sum @0 :Int64", "credit @0 :Int64 $renamed(\"x\")"}})),
+            "");
+}
+
+std::string WithField(const std::string& field) {
+  return Outline("interface A {} struct S { " + field + "; }");
+}
+
+TEST(SchemaOutline, RemembersEachNameOfAField) {
+  const std::string a = WithField("a @0 :Text"), b = WithField("b @0 :Text $renamed(\"a\")");
+  std::string cluster = a;
+  for (const std::string& next :
+       {b, a, WithField("b @0 :Text"), WithField("c @0 :Text $renamed(\"b\")"), a}) {
+    ASSERT_EQ(FindConflict(cluster, next), "") << next;
+    cluster = MergeOutlines(cluster, next).value();
+    EXPECT_EQ(FindConflict(a, cluster), "");
+    EXPECT_NE(FindConflict(cluster, WithField("d @0 :Text")), "");
+  }
+}
+
+TEST(SchemaOutline, OfTheFirstReleaseFitsFieldsThatWereRenamedSince) {
+  const std::string released = "r #0 state\ns S\nf 0 a 12 0 -\n", b = WithField("b @0 :Text");
+  ASSERT_EQ(FindConflict(released, b), "");
+  const std::string cluster = MergeOutlines(released, b).value();
+  EXPECT_EQ(FindConflict(cluster, released), "");
+  EXPECT_NE(FindConflict(cluster, WithField("c @0 :Text")), "");
+}
+
+TEST(SchemaOutline, ComparesWhatIsStoredUnderItsIdWithoutRankingIt) {
+  const auto with = [](const std::string& fields) {
+    capnp::SchemaParser parser;
+    const auto file = ParseDeclarations(parser, "interface A {} struct Quote {" + fields + "}");
+    return OutlineOfType(file.getNested("A").asInterface(), {}, {}, {}, 0,
+                         {file.getNested("Quote")});
+  };
+  const std::string first = with("cents @0 :UInt32;");
+  EXPECT_THAT(FindConflict(first, with("cents @0 :UInt64;")),
+              HasSubstr("`cents`, field 0 of Quote, has another type"));
+  EXPECT_EQ(FindConflict(first, with("cents @0 :UInt32; count @1 :UInt32;")), "");
+  const std::string without = Outline("interface A {}");
+  EXPECT_NE(FindConflict(MergeOutlines(first, without).value(), with("cents @0 :Text;")), "");
+  EXPECT_EQ(RankOf(first), RankOf(without));
 }
 
 TEST(SchemaOutline, TellsMethodsThatHaveChangedPlaces) {
@@ -190,12 +249,20 @@ TEST(SchemaOutline, TellsFieldsThatChangePlacesOnTheirWayIntoAGroup) {
 
 TEST(SchemaOutline, KeepsEqualNamesInOtherGroupsApart) {
   const std::string card = "struct S { card :group { id @0 :Text; } }";
-  EXPECT_EQ(
-      StateConflict(card, "struct S { card :group { no @0 :Text; } bank :group { id @1 :Text; } }"),
-      "");
+  EXPECT_EQ(StateConflict(card,
+                          "struct S { card :group { no @0 :Text $renamed(\"id\"); } bank :group { "
+                          "id @1 :Text; } }"),
+            "");
   const auto state = [](const std::string& text) { return Outline("interface A {}" + text); };
   const std::string dropped = MergeOutlines(state(card), state("struct S {}")).value();
   EXPECT_NE(FindConflict(dropped, state("struct S { bank :group { id @0 :Text; } }")), "");
+}
+
+TEST(SchemaOutline, RenamesTheFieldsOfAGroupWithIt) {
+  const std::string card = "struct S { card :group { id @0 :Text; at :group { day @1 :Int8; } } }";
+  const std::string fields = "{ id @0 :Text; at :group { day @1 :Int8; } } }";
+  EXPECT_NE(StateConflict(card, "struct S { bank :group " + fields), "");
+  EXPECT_EQ(StateConflict(card, "struct S { bank :group $renamed(\"card\") " + fields), "");
 }
 
 TEST(SchemaOutline, TellsTextFromDataAndANameFromOneThatContainsIt) {
@@ -205,12 +272,12 @@ TEST(SchemaOutline, TellsTextFromDataAndANameFromOneThatContainsIt) {
 
 TEST(SchemaOutline, TellsTheArgumentsOfGenerics) {
   const std::string types =
-      "struct Box(T) { in @0 :T; } struct P { x @0 :Int8; } struct Q { y @0 :Text; }";
+      "struct Box(T) { in @0 :T; } struct P { x @0 :Int8; } struct Q { x @0 :Text; }";
   const std::string first = "struct S { a @0 :Box(Text); b @1 :Box(P); }" + types;
   EXPECT_THAT(StateConflict(first, "struct S { a @0 :Box(Text); b @1 :Box(Text); }" + types),
               HasSubstr("`in`, field 0 of Box, has another type"));
   EXPECT_THAT(StateConflict(first, "struct S { a @0 :Box(Text); b @1 :Box(Q); }" + types),
-              HasSubstr("`y`, field 0 of Q, has another type"));
+              HasSubstr("`x`, field 0 of Q, has another type"));
   EXPECT_EQ(StateConflict(first, "struct S { a @0 :Box; b @1 :Box(P); }" + types), "");
 }
 
@@ -256,7 +323,7 @@ TEST(SchemaOutline, TellsTypesWithTheSameFieldsButAnotherMeaning) {
   const auto conflict = [](const std::string& one, const std::string& other) {
     const std::string start = kBuiltIn + R"(
       struct Micros { count @0 :Int64; }
-      struct Grown { value @0 :Int64; unit @1 :Text; }
+      struct Grown { count @0 :Int64; unit @1 :Text; }
       interface A {}
       struct S { seen @0 :)";
     return Conflict(start + one + "; }", start + other + "; }");
