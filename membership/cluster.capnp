@@ -50,6 +50,13 @@ struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
   outlines @12 :List(Data) $Codec.byHand;
   # For each of `types`, the merged outline (map/outline.h) of all programs that have hosted it
   # (P1.9). Absent in the maps that clients get.
+  memos @13 :List(Memo) $Codec.max("kMemosMax");  # Sorted by key. Empty below format level 2.
+}
+
+struct Memo $Codec.type("Memo") {
+  # A small value that a module keeps in the map.
+  key @0 :Text;
+  value @1 :Data $Codec.max("kAllMemosBytesMax");
 }
 
 struct ClusterHeader $Codec.type("ClusterHeader") $Codec.check("CheckClusterHeader") {
@@ -199,6 +206,8 @@ struct ClusterDifference $Codec.type("ClusterDifference") {
   # All shard sets of the new map. Absent if none has changed.
   bugs @8 :List(Bug) $Codec.optional $Codec.max("kBugsMax");
   # All bugs of the new map. Absent if none has changed.
+  memos @9 :List(Memo) $Codec.optional $Codec.max("kMemosMax");
+  # All memos of the new map. Absent if none has changed.
 
   struct Change $Codec.type("ClusterDifference::Change") {
     id @0 :UInt32;
@@ -231,8 +240,14 @@ struct Command $Codec.type("Command") {
     endGrace @17 :Absence;
     reportDisk @18 :ReportDisk;
     raiseLevel @19 :RaiseLevel;
+    setMemo @20 :SetMemo;
   }
 
+  struct SetMemo $Codec.type("SetMemo") {
+    key @0 :Text;
+    from @1 :Data $Codec.max("kAllMemosBytesMax");
+    to @2 :Data $Codec.max("kAllMemosBytesMax");
+  }
   struct Join $Codec.type("Join") {
     node @0 :Text;
     nonce @1 :Wire.Id128;

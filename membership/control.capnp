@@ -92,6 +92,9 @@ interface Operator {
   raiseLevel @6 (level :UInt32) -> OperatorAnswer;
   # Raises the cluster's format level, for good (P10.3). 0 means the highest level that any member
   # knows. Refused unless all members know the level.
+
+  setMemo @7 (key :Text, from :Data, to :Data) -> OperatorAnswer;
+  # Changes a memo of the cluster map, if it still has the value `from`.
 }
 
 struct ExchangeAnswer {

@@ -54,6 +54,7 @@ enum class ErrorCode : uint16_t {
   kCongested = 13,  // A method was undone, because too many calls wait for an actor that it tells.
   kEnded = 14,      // An operator or an erasure has ended the call. Its effects so far stay.
   kOverStorageQuota = 15,  // The caller has stored more than its share. The call had no effect.
+  kHeld = 16,  // The call did not run, because the cluster is restored, but not released yet.
 };
 
 // The base class kj::Exception lets an Error pass through Cap'n Proto's promises unchanged. Its

@@ -15,6 +15,7 @@
 #include "connection.h"
 #include "operator_command.h"
 #include "progress.h"
+#include "release_command.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/ops/backup/backup_directory.h"
@@ -222,32 +223,110 @@ int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
 
 // ---- Restoring
 
+constexpr char kHowToRelease[] =
+    "the cluster is held: you can read and inspect it, but nothing runs until you release it:\n"
+    "  troupe release --as-service                 if it takes the place of the original\n"
+    "  troupe release --as-copy --allow HOST,...   for staging, or to rehearse a restore";
+
 int GiveUpRestore(const ClusterAccess& cluster) {
   Connection connection(cluster);
-  ClusterRestore::GiveUp(connection.client).wait(connection.wait_scope());
+  ClusterRestore::GiveUp(connection.client).Wait(connection.wait_scope());
   std::cout << "all shards are open; calls and transactions that were under way in the backup may "
                "be lost, doubled or half done"
             << std::endl;
+  if (ClusterHold(connection.client).Read().Wait(connection.wait_scope()).restoration.held())
+    std::cout << kHowToRelease << std::endl;
   return 0;
+}
+
+void PrintWaitingWork(const WaitingWork& work, uint64_t calls) {
+  const auto line = [](uint64_t count, const char* what) {
+    std::cout << "  " << count << ' ' << what << '\n';
+  };
+  std::cout << "when the cluster is released:\n";
+  line(work.overdue_reminders, "overdue reminders run");
+  line(work.open_workflows, "workflows go on");
+  line(work.timeouts, "time-outs and sleeps of these are over");
+  line(work.open_requests, "unanswered requests and offloads are sent again, except by a copy");
+  line(work.noted_requests, "requests are sent if their workflows compensate, except by a copy");
+  line(calls, "calls between actors go on");
+  line(work.open_methods, "waiting methods are replayed");
+  line(work.expiries, "actors expire");
+  if (work.other_wakes > 0) line(work.other_wakes, "actors wake for the work of other modules");
+  if (work.unreadable > 0) line(work.unreadable, "actors have work that this command cannot read");
+}
+
+void PrintLeftOutWorkflows(const WaitingWork& work) {
+  if (work.open_workflows + work.ended_workflows + work.unreadable == 0) return;
+  std::cout << "left out its workflows, " << work.open_workflows << " open and "
+            << work.ended_workflows << " ended ones, because they may have gone on since:\n";
+  for (const std::string& name : work.workflow_names) std::cout << "  " << name << '\n';
+  if (work.workflow_names.size() < work.open_workflows) std::cout << "  ...\n";
+  std::cout << "to get them, too, erase the actor and restore it with --with-workflows"
+            << std::endl;
 }
 
 void RefuseLiveData(Connection& connection) {
   const uint64_t actors =
       ClusterRestore::CountLiveActors(connection.client).Wait(connection.wait_scope());
   if (actors == 0) return;
+  if (ClusterHold(connection.client).Read().Wait(connection.wait_scope()).restoration.held()) {
+    throw Failed(absl::StrCat("this cluster has ", actors,
+                              " actors from a restore, and waits for `troupe release`. To restore "
+                              "more into it, add --yes"));
+  }
   throw Failed(absl::StrCat(
       "this cluster is in use: it has ", actors,
-      " actors. A restore stops all calls while it runs, and brings back the actors that were "
+      " actors. A restore holds the whole cluster until you release it, and brings back the actors "
+      "that were "
       "erased since the backup, but sets no actor back. Restore into a new cluster, or only one "
       "actor with --actor, or add --yes to confirm this"));
 }
 
-enum class LiveData : uint8_t { kRefuse, kAllow };
+struct RestoreRequest {
+  ClusterAccess cluster;
+  BackupSource source;
+  RestoreOptions options;
+  std::string only;      // The name of an actor.
+  bool may_mix = false;  // The cluster may have actors already.
+  bool releases = false;
+};
 
-int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOptions options,
-            const std::string& only, LiveData live, const BlobSupport& support) {
+// Refuses, before anything has changed, a restore that would end in an error or without actors.
+void RefuseWrongBackup(Connection& connection, const RestoreRequest& request,
+                       const BackupOnDisk& stored, const ClusterRestore& restore) {
+  const BackupInfo& info = stored.backup.info;
+  if (request.releases &&
+      (info.restoration.is_copy ||
+       ClusterHold(connection.client).Read().Wait(connection.wait_scope()).restoration.is_copy)) {
+    throw Failed(absl::StrCat(
+        info.restoration.is_copy ? "the backup is that of a copy; " : "this cluster is a copy; ",
+        kCopyIsNoService));
+  }
+  const std::string& path = request.source.path;
+  if (restore.backup_is_empty() && path != stored.file->path() && path != kPipePath &&
+      info.cluster == ClientAccess(connection.client).map()->cluster) {
+    throw Failed(absl::StrCat("the newest backup, ", stored.file->path(),
+                              ", has no actors, and this cluster has made it itself. To restore "
+                              "a cluster that was lost, name the last file from before the loss"));
+  }
+}
+
+int ReportRefused(const std::map<ActorId, std::string>& refused) {
+  if (refused.empty()) return 0;
+  std::cerr << "troupe: " << refused.size() << " actors were not restored:\n";
+  for (size_t shown = 0; const auto& [actor, why] : refused) {
+    std::cerr << "  " << (shown < kRefusedShown ? Printable(why) : "...") << std::endl;
+    if (shown++ == kRefusedShown) break;
+  }
+  return 1;
+}
+
+int Restore(const RestoreRequest& request, const BlobSupport& support, const WorkReaders& readers) {
+  const auto& [cluster, source, given, only, may_mix, releases] = request;
+  RestoreOptions options = given;
   Progress progress;
-  if (source.path == kPipePath && live == LiveData::kRefuse) {  // Before hours of download.
+  if (source.path == kPipePath && !may_mix) {  // Before hours of download.
     Connection early(cluster);
     RefuseLiveData(early);
   }
@@ -258,10 +337,11 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
     if (!actor.ok()) return RefuseArguments(actor.status());
     options.only = *actor;
   }
-  if (live == LiveData::kRefuse) RefuseLiveData(connection);
+  if (!may_mix) RefuseLiveData(connection);
   const StoredBackup backup = WithProgress(stored.backup, progress);
   progress.Begin("checking actors");
   ClusterRestore restore(connection.client, backup, std::move(options));
+  RefuseWrongBackup(connection, request, stored, restore);
   if (only.empty()) support.Verify(stored, progress);
   restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
@@ -271,14 +351,14 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
   progress.Begin("restoring actors");
   const auto [actors, calls, refused, left_out, skipped_shards] =
       restore.Run().Wait(connection.wait_scope());
+  progress.Begin("counting the work that waits");
+  WaitingWork work;
+  // The event loop must keep the connections alive while a large backup is read.
+  ClientAccess(connection.client)
+      .host()
+      .Offload([&] { work = restore.CountWork(readers); })
+      .wait(connection.wait_scope());
   progress.End();
-  if (only.empty() && actors + calls + skipped_shards == 0 && left_out.empty() &&
-      source.path != stored.file->path() && source.path != kPipePath &&
-      backup.info.cluster == ClientAccess(connection.client).map()->cluster) {
-    throw Failed(absl::StrCat("the newest backup, ", stored.file->path(),
-                              ", has no actors, and this cluster has made it itself. To restore "
-                              "a cluster that was lost, name the last file from before the loss"));
-  }
   if (skipped_shards > 0) {
     std::cout << "the interrupted run had filled " << skipped_shards
               << " of the shards, and may have refused actors that had another state; those "
@@ -289,13 +369,17 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
             << calls << " calls under way from " << stored.file->path() << std::endl;
   for (const auto& [id, name] : left_out)
     std::cout << "left out the actors of " << name << std::endl;
-  if (refused.empty()) return 0;
-  std::cerr << "troupe: " << refused.size() << " actors were not restored:\n";
-  for (size_t shown = 0; const auto& [actor, why] : refused) {
-    std::cerr << "  " << (shown < kRefusedShown ? Printable(why) : "...") << std::endl;
-    if (shown++ == kRefusedShown) break;
+  if (!only.empty()) {
+    if (!given.with_workflows) PrintLeftOutWorkflows(work);
+    return ReportRefused(refused);
   }
-  return 1;
+  PrintWaitingWork(work, calls);
+  if (releases) {
+    PrintReleased(ClusterHold(connection.client).ReleaseAsService().Wait(connection.wait_scope()));
+  } else {
+    std::cout << kHowToRelease << std::endl;
+  }
+  return ReportRefused(refused);
 }
 
 Flags FlagsWithPath(const std::string& name, ClusterAccess& cluster, BackupSource& source) {
@@ -366,22 +450,27 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   return pipes ? BackUpToPipe(request, support) : BackUpToDirectory(request, support);
 }
 
-int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& support) {
-  ClusterAccess cluster;
-  BackupSource source;
-  std::string only;
-  bool give_up = false, confirmed = false;
-  RestoreOptions options;
+int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& support,
+               const WorkReaders& readers) {
+  RestoreRequest request;
+  auto& [cluster, source, options, only, may_mix, releases] = request;
+  bool give_up = false;
   Flags flags = FlagsWithPath("restore", cluster, source);
-  flags.Switch("yes", confirmed, "Restores although the cluster has actors already.");
+  flags.Switch("yes", may_mix, "Restores although the cluster has actors already.");
   flags.Switch("give-up", give_up, "Ends an interrupted restore without the missing actors.");
-  flags.Text("actor", "TYPE/KEY", only, "Restores only the state of this actor.");
+  flags.Text("actor", "TYPE/KEY", only,
+             "Restores only the state of this actor, and holds nothing else.");
+  flags.Switch("with-workflows", options.with_workflows,
+               "With --actor: also restores its workflows, which go on from where they were.");
+  flags.Switch("release-as-service", releases,
+               "For an emergency: releases the cluster at once, so overdue work runs and requests "
+               "are sent before you could look at them.");
   flags.Add(
       {"without", "TYPE,...", "", "names of actor types", "Leaves out the actors of these types."},
-      [&options](const std::string& value) {
+      [&without = request.options.without](const std::string& value) {
         for (const auto type : absl::StrSplit(value, ',', absl::SkipEmpty()))
-          options.without.emplace_back(type);
-        return !options.without.empty();
+          without.emplace_back(type);
+        return !without.empty();
       });
   absl::Status read = flags.Read(arguments);
   if (read.ok() && source.path.empty() != give_up) {
@@ -391,18 +480,21 @@ int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& sup
   }
   if (read.ok() && !only.empty() && !options.without.empty())
     read = absl::InvalidArgumentError("restore: expected --actor or --without, got both");
+  if (read.ok() && only.empty() && options.with_workflows)
+    read = absl::InvalidArgumentError("restore: --with-workflows is only for --actor");
+  if (read.ok() && releases && (give_up || !only.empty()))
+    read = absl::InvalidArgumentError("restore: --release-as-service is only for a whole backup");
   if (!read.ok()) return RefuseArguments(read);
   if (give_up) return GiveUpRestore(cluster);
-  // Whoever names one actor means a cluster that is in use.
-  const LiveData live = confirmed || !only.empty() ? LiveData::kAllow : LiveData::kRefuse;
-  return Restore(cluster, source, std::move(options), only, live, support);
+  may_mix |= !only.empty();  // Whoever names one actor means a cluster that is in use.
+  return Restore(request, support, readers);
 }
 
 }  // namespace
 
 int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
-                     const BlobSupport& support) {
-  return name == "backup" ? RunBackup(arguments, support) : RunRestore(arguments, support);
+                     const BlobSupport& support, const WorkReaders& readers) {
+  return name == "backup" ? RunBackup(arguments, support) : RunRestore(arguments, support, readers);
 }
 
 }  // namespace troupe

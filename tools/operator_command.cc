@@ -172,6 +172,8 @@ std::string Consequence(const OperatorRequest& request) {
       return "every node that does not answer is removed from the cluster, with all its replicas. "
              "What only these have, perhaps all state, is lost even if they return; make sure that "
              "these nodes do not run";
+    case OperatorRequest::Kind::kSetMemo:
+      return "a memo of the cluster map changes";
     case OperatorRequest::Kind::kEnd:
       return "the node exits";
     case OperatorRequest::Kind::kConfirmClock:

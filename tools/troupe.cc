@@ -25,6 +25,7 @@
 #include "module_commands.h"
 #include "new_command.h"
 #include "operator_command.h"
+#include "release_command.h"
 #include "repair_command.h"
 #include "restart_command.h"
 #include "subscribers_command.h"
@@ -82,8 +83,11 @@ constexpr const char* kCommands = R"(
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another
-                           number of nodes. No actor runs until all are in. --without TYPE leaves one out
-  restore --give-up        ends an interrupted restore: the actors that are in run without the others
+                           number of nodes. The cluster is then held: it only serves reads.
+                           --without TYPE leaves a type out
+  restore --give-up        ends an interrupted restore, without the actors that are missing
+  release --as-service     lets a restored cluster run in place of the one that was backed up
+  release --as-copy        lets it run as a copy, which reaches only the hosts of --allow
 {files}
   rolling-restart          stops one node after the other, waits until it is back with all replicas,
                            and watches it. Stops at a crash or at rising errors, and says how to go
@@ -261,6 +265,7 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
       {"new", RunNewCommand},
       {"top", RunTopCommand},
       {"rolling-restart", RunRestartCommand},
+      {"release", RunReleaseCommand},
       {"trace", RunTraceCommand}};
   out.insert(out.end(), modules.commands.begin(), modules.commands.end());
   auto add = [&out](std::initializer_list<const char*> names, auto run) {
@@ -278,7 +283,7 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
   add({"runs", "dead-letters"}, RunRepairCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
   add({"backup", "restore"}, [&modules](const std::string& name, const Arguments& rest) {
-    return RunBackupCommand(name, rest, *modules.blobs);
+    return RunBackupCommand(name, rest, *modules.blobs, modules.work_readers);
   });
   return out;
 }
@@ -379,7 +384,11 @@ ModuleCommands CommandsOfBuiltModules() {
 #ifdef TROUPE_HAS_COMPUTE
   AddComputeCommands(modules);
 #endif
+#ifdef TROUPE_HAS_REMINDERS
+  AddRemindersCommands(modules);
+#endif
 #ifdef TROUPE_HAS_WORKFLOWS
+  AddWorkflowsOfBackups(modules);
   AddWorkflowsCommands(modules);
   AddCompensateCommand(modules);
 #endif

@@ -65,6 +65,8 @@ class ActivationShard {
   // The number of the shard's next turn. It begins at random, so that no two turns of an actor have
   // the same number, even on different primaries.
   uint64_t next_turn = 0;
+  // True from a restore until `troupe release`. Actors then only answer reads (P6.33).
+  bool cluster_is_held = false;
   NextBatch next_batch;
   FailingWork failing_work;
   virtual uint64_t AskForBatch() = 0;  // Returns the number that the next batch will have.

@@ -19,6 +19,7 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/shard/shard_repair.h"
 #include "troupe/actors/state/actor_books.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 
@@ -83,6 +84,8 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
   const bool leads = map.shards[shard_].primary == self_;
   if (!std::exchange(answers_.leads, leads) && leads) answers_.went_on = host_.clock().Now();
   if (restoring()) return;  // OnRestored() calls OnMap() again.
+  const bool was_held = std::exchange(cluster_is_held, Restoration::Of(map).held());
+  const Epoch served_in = answers_.epoch;
   const bool same = before != nullptr && before->shards[shard_] == map.shards[shard_];
   if (!same || !replica_.OnSameView(before->version, map.version)) {
     Do([&](auto& out) { replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), out); });
@@ -90,6 +93,14 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
   }
   if (channels_ != nullptr) channels_->OnMap();
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
+  if (was_held && !cluster_is_held && runs_actors_ && answers_.epoch == served_in) OnReleased();
+}
+
+// The hold has left all work where it was, so the shard looks for it like a new primary.
+void LocalShard::OnReleased() {
+  for (Activation* activation : activations_.List()) activation->Nudge();
+  if (takes_calls()) StartActors();
+  OnEarlierTick();
 }
 
 void LocalShard::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message) {
@@ -215,7 +226,7 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                 activations_.NextLook(), newer_program_.next_try(),
                 channels_ == nullptr ? absl::InfiniteFuture() : channels_->next_tick()});
-  if (waker_.next() == absl::InfiniteFuture()) return next;
+  if (waker_.next() == absl::InfiniteFuture() || cluster_is_held) return next;
   return std::min(next, now + (waker_.next() - owner_.WallNow()));
 }
 
@@ -479,12 +490,14 @@ size_t LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
     longest = {now - answers_.went_on, absl::StrCat("for the replicas of shard ", shard_,
                                                     storage_.durable() ? " or their disks" : "")};
   }
-  return runs_actors_ && channels_ != nullptr ? channels_->deliveries().NoteWaits(longest) : 0;
+  if (!runs_actors_ || channels_ == nullptr) return 0;
+  LongestWait expected;  // It is no trouble that calls wait for `troupe release`.
+  return channels_->deliveries().NoteWaits(cluster_is_held ? expected : longest);
 }
 
 bool LocalShard::MayChange() const {
-  return admitting_ && takes_calls() && replica_.Admit(CallKind::kMutating).ok() &&
-         replica_.WhyNoRoom().empty();
+  return admitting_ && takes_calls() && !cluster_is_held &&
+         replica_.Admit(CallKind::kMutating).ok() && replica_.WhyNoRoom().empty();
 }
 
 uint64_t LocalShard::AskForBatch() {
@@ -566,7 +579,7 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
 // A move waits for the end of the running methods, and these may wait for calls and answers. So a
 // shard that moves still admits awaited letters while any of its methods runs (P3.14).
 bool LocalShard::AdmitsLetters(LaneKind kind) const {
-  if (!takes_calls()) return false;
+  if (!takes_calls() || cluster_is_held) return false;
   if (admitting_) return replica_.Admit(CallKind::kMutating).ok();
   return kind == LaneKind::kAwaited && replica_.Admit(CallKind::kAwaited).ok() &&
          activations_.AnyRunning();
@@ -795,6 +808,7 @@ void LocalShard::OnErased(const ActorId& actor) {
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
+  if (cluster_is_held) return call->Finish(Overloaded(kClusterIsHeld, ErrorCode::kHeld));
   if (auto why = owner_.quarantine().WhyNotResume(host_.clock().Now(), call->header().actor))
     return call->Finish(kj::mv(*why));
   // The caller sends the call again until the map shows that the actor's bugs are forgiven.

@@ -124,6 +124,7 @@ class LocalShard final : private ActorSource,
     const DeadLetters& dead = channels_->dead_letters();
     out.Add(dead.size(), [&dead] { return dead.DescribeOne(); });
   }
+  using ActivationShard::cluster_is_held;
   using ActivationShard::failing_work;
   std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
   // Begins to hand the shard over to the in-sync replica `to`. Returns false if this is not
@@ -275,6 +276,7 @@ class LocalShard final : private ActorSource,
   void OnServing(ServingChange change);
   void OnSetBack(ReplicaId id);
   void LogMoveGivenUp();
+  void OnReleased();
   void StartServing();
   void StartActors();
   void StartLoaded();

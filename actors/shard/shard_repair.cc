@@ -6,6 +6,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/repair.capnp.h"
 #include "troupe/actors/shard/local_shard.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
@@ -25,6 +26,8 @@ class ShardRepair {
   ShardRepair(LocalShard& shard, const ClusterState& map, wire::RepairRequest::Reader request)
       : shard_(shard), map_(map), request_(request), which_(request.getWhich().cStr()) {
     KJ_REQUIRE(action_ <= Action::END, "this node does not know the action");
+    if (shard.cluster_is_held && action_ != Action::LIST && action_ != Action::SHOW)
+      Throw(Failed(kClusterIsHeld, ErrorCode::kHeld));
   }
 
   void VisitRuns(absl::Time now) {

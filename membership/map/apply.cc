@@ -12,6 +12,7 @@
 #include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/removal.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/membership/map/shard_rules.h"
 #include "troupe/membership/map/stored_types.h"
 #include "troupe/runtime/invariant.h"
@@ -63,6 +64,7 @@ class MapChange {
   Result operator()(const Forgive& c);
   Result operator()(const AddOutline& c);
   Result operator()(const RaiseLevel& c);
+  Result operator()(const SetMemo& c);
 
   // Returns the process that the command has proven dead, or 0. Its leases are void (P4.3).
   Boot no_wait() const { return no_wait_; }
@@ -726,6 +728,26 @@ Result MapChange::operator()(const RaiseLevel& c) {
   if (c.level <= after_.format_level) return Effect::kAlreadySo;
   if (absl::Status s = CheckMembersKnowLevel(after_, c.level); !s.ok()) return s;
   after_.format_level = c.level;
+  return Effect::kChanged;
+}
+
+Result MapChange::operator()(const SetMemo& c) {
+  const std::string_view present = after_.MemoOf(c.key);
+  if (present == c.to) return Effect::kAlreadySo;
+  if (after_.format_level < kLevelOfMemos)
+    return Refused("this needs format level ", kLevelOfMemos, ": see `troupe raise-level`");
+  if (present != c.from) return Refused("the memo ", c.key, " has changed meanwhile; try again");
+  if (c.key == Restoration::kMemoKey) {
+    if (const absl::Status s = CheckNextRestoration(after_, c.to); !s.ok()) return s;
+  }
+  std::vector<Memo>& memos = after_.memos;
+  std::erase_if(memos, [&c](const Memo& memo) { return memo.key == c.key; });
+  if (!c.to.empty())
+    memos.insert(std::ranges::lower_bound(memos, c.key, {}, &Memo::key), {c.key, c.to});
+  size_t bytes = 0;
+  for (const Memo& memo : memos) bytes += memo.value.size();
+  if (c.key.size() > kTextBytesMax || memos.size() > kMemosMax || bytes > kAllMemosBytesMax)
+    return Refused("the cluster map has no room for the memo ", c.key.substr(0, kTextBytesMax));
   return Effect::kChanged;
 }
 

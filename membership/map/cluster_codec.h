@@ -49,6 +49,7 @@ struct ClusterDifference {
   std::optional<std::vector<HostedType>> types;
   std::optional<std::vector<RoleEntry>> roles;
   std::optional<std::vector<Bug>> bugs;
+  std::optional<std::vector<Memo>> memos;
 };
 
 // Encodes the difference between the map `from` and the newer map `to` of the same cluster.

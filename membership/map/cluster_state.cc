@@ -19,6 +19,11 @@ const NodeEntry* ClusterState::FindNode(std::string_view name) const {
   return at != nodes.end() && at->name == name ? &*at : nullptr;
 }
 
+std::string_view ClusterState::MemoOf(std::string_view key) const {
+  const auto found = std::ranges::find(memos, key, &Memo::key);
+  return found == memos.end() ? std::string_view() : found->value;
+}
+
 const HostedType* ClusterState::FindType(uint64_t id) const {
   auto at = std::lower_bound(types.begin(), types.end(), id,
                              [](const HostedType& type, uint64_t key) { return type.id < key; });
@@ -168,6 +173,7 @@ struct Describer {
   std::string operator()(const ReportDisk& c) const {
     return absl::StrCat("ReportDisk ", c.node, " boot ", c.boot, c.is_low ? " low" : " has room");
   }
+  std::string operator()(const SetMemo& c) const { return absl::StrCat("SetMemo ", c.key); }
   std::string operator()(const RaiseLevel& c) const {
     return absl::StrCat("RaiseLevel to ", c.level);
   }

@@ -165,6 +165,13 @@ inline RoleEntry ShardSetOf(const HostedType& type) {
   return {type.role, 0, 1, type.durable, type.starts_empty};
 }
 
+// A small value that a module keeps in the map, so that every node can read it without waiting.
+struct Memo {
+  std::string key;  // Begins with the name of the module.
+  std::string value;
+  friend bool operator==(const Memo&, const Memo&) = default;
+};
+
 struct ClusterState {
   uint64_t version = 0;       // Rises by one with every applied command. 0 if there is no map yet.
   uint64_t generation = 1;    // Rises with `troupe recover --node`. Nodes ignore older generations.
@@ -180,7 +187,9 @@ struct ClusterState {
 
   std::vector<RoleEntry> roles;  // Shard sets in the order of their shards. None is ever removed.
   std::vector<Bug> bugs;         // The oldest first.
+  std::vector<Memo> memos;       // Sorted by key. None has an empty value.
 
+  std::string_view MemoOf(std::string_view key) const;  // Empty if there is none.
   const HostedType* FindType(uint64_t id) const;
   // Return the index of a shard set in `roles`. RoleOf() finds the set of an existing shard.
   // FindRole() returns roles.size() if no set has the key, and RoleOfType() 0 for an unknown type.
@@ -402,10 +411,20 @@ struct RaiseLevel {
   friend bool operator==(const RaiseLevel&, const RaiseLevel&) = default;
 };
 
+// Changes the value of a memo. Refused unless its value is `from`, and below kLevelOfMemos. An
+// empty value stands for no memo.
+struct SetMemo {
+  std::string key;
+  std::string from;
+  std::string to;
+  friend bool operator==(const SetMemo&, const SetMemo&) = default;
+};
+inline constexpr uint32_t kLevelOfMemos = 2;
+
 using Command =
     std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
                  Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
-                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk, RaiseLevel>;
+                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk, RaiseLevel, SetMemo>;
 
 // One of the nodes that create a new cluster together.
 struct Founder {

@@ -1,5 +1,6 @@
 #include "troupe/membership/service/operator_call.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -38,6 +39,15 @@ class OperatorServer final : public control::Operator::Server {
   kj::Promise<void> raiseLevel(RaiseLevelContext call) override {
     return Perform({.kind = Kind::kRaiseLevel, .shards = {}, .level = call.getParams().getLevel()},
                    call.getResults());
+  }
+  kj::Promise<void> setMemo(SetMemoContext call) override {
+    const auto in = call.getParams();
+    const auto from = in.getFrom().asChars(), to = in.getTo().asChars();
+    if (in.getKey().size() > kTextBytesMax || std::max(from.size(), to.size()) > kAllMemosBytesMax)
+      return Failed("the memo is too large");
+    OperatorRequest request{Kind::kSetMemo, {}};
+    request.memo = {in.getKey().cStr(), {from.begin(), from.end()}, {to.begin(), to.end()}};
+    return Perform(std::move(request), call.getResults());
   }
   kj::Promise<void> removeNode(RemoveNodeContext call) override {
     const auto in = call.getParams();
@@ -78,6 +88,14 @@ capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Cl
     case OperatorRequest::Kind::kRaiseLevel: {
       auto call = node.raiseLevelRequest();
       call.setLevel(request.level);
+      return call.send();
+    }
+    case OperatorRequest::Kind::kSetMemo: {
+      const SetMemo& memo = request.memo;
+      auto call = node.setMemoRequest();
+      call.setKey(memo.key.c_str());
+      call.setFrom(kj::arrayPtr(memo.from.data(), memo.from.size()).asBytes());
+      call.setTo(kj::arrayPtr(memo.to.data(), memo.to.size()).asBytes());
       return call.send();
     }
     case OperatorRequest::Kind::kRemoveNode: {

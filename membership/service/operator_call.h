@@ -27,11 +27,13 @@ struct OperatorRequest {
     kRemoveNode,     // Removes `node`. The reply is Aborted while it hands over: ask again.
     kConfirmClock,   // Lets actors expire again after a jump of the clock.
     kRaiseLevel,     // Raises the format level to `level`.
+    kSetMemo,        // Carries out `memo`.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
   std::string node = {};
   bool confirmed = false;  // The operator has said yes to what the request gives up.
   uint32_t level = 0;      // 0 means the highest level that any member knows.
+  SetMemo memo = {};
 };
 
 struct OperatorReply {

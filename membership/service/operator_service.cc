@@ -148,6 +148,8 @@ kj::Promise<OperatorReply> OperatorService::Perform(OperatorRequest request) {
         if (request.kind == OperatorRequest::Kind::kRemoveNode)
           return Remove(std::move(request), 0);
         if (request.kind == OperatorRequest::Kind::kRaiseLevel) return Raise(request.level);
+        if (request.kind == OperatorRequest::Kind::kSetMemo)
+          return Execute({std::move(request.memo)}, {});
         return RecoverShards(std::move(request.shards));
       });
 }

@@ -49,6 +49,8 @@ struct ExportAnswer {
   mapVersion @5 :UInt64;  # Of the node's map, whose outlines cover all that the shard stores.
   types @6 :List(Cluster.OutlinedType);  # Those of that map.
   formatLevel @7 :UInt32;                # Likewise. Nothing that the shard stores has a higher one.
+  restoration @8 :Data;                  # Likewise. See membership/map/restoration.h.
+  nowMs @9 :Int64;                       # The cluster's time, since 1970.
 
   struct CutShard {
     shard @0 :UInt32;
@@ -70,6 +72,10 @@ struct ImportRequest {
     # From `troupe backup`, when it has stored a backup that was made at this time, in seconds since
     # 1970. The shard keeps the time for /metrics.
 
+    setRestoration @11 :Data;
+    # The node proposes this as the next value of the map's Restoration, and answers at once.
+    awaitRestoration @12 :UInt64;  # Sent back until the worker's map has had so many changes of it.
+
     # Only a closed shard takes the rest.
     actors @3 :Data;
     # Answered with `refused`. An actor comes after its rows, which only its agenda makes visible.
@@ -81,6 +87,7 @@ struct ImportRequest {
   }
   backup @7 :UInt64;    # 0 if only one actor is restored.
   isNewHome @8 :Bool;   # The shard has never had the actors of this backup.
+  holdsCluster @13 :Bool;  # False in the command of 1.0.0-rc.1, which would let the actors run.
 
   struct NumberedLetter {
     number @0 :UInt64;  # A shard takes a letter only if its number is the highest of its sender.
@@ -94,6 +101,8 @@ struct ImportAnswer {
   refused @1 :List(Refusal);
   wasRestored @2 :Bool;
   actors @3 :UInt64;  # That have a state, except those that a restore replaces.
+  restoration @4 :Data;  # Of the worker's map.
+  nowMs @5 :Int64;       # The cluster's time, since 1970.
 
   struct Refusal {
     actor @0 :StoredName;
@@ -111,6 +120,7 @@ struct BackupManifest {
   types @5 :List(Cluster.OutlinedType);
   blobs @6 :Data;  # Their list. Only the command `troupe` reads it.
   blobOffsets @7 :List(UInt64);  # Where each begins in this file. Empty if they have their own files.
+  restoration @8 :Data;  # Of its cluster, from format level 2 on. Says whether that is a copy.
 
   struct Shard {
     shard @0 :UInt32;

@@ -201,8 +201,7 @@ TEST_P(ColdModulesTest, AreInABackupAndAreNotOverwrittenByARestore) {
   EXPECT_EQ(WokenOnce(), kMice / 2);
   cluster_->Await(At(1).Doze(0));
   cluster_->Run(absl::Seconds(4));
-  const StoredBackup stored = backup.backup();
-  EXPECT_TRUE(cluster_->Await(ClusterRestore(*client_, stored).Run()).refused.contains(At(1).id()));
+  EXPECT_TRUE(backup.OfferTo(*cluster_, *client_).refused.contains(At(1).id()));
   EXPECT_EQ(cluster_->Await(At(1).Naps()), 2u);
 }
 

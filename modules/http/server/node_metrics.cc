@@ -6,6 +6,7 @@
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/metrics/metrics_text.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/machine_figures.h"
@@ -94,6 +95,9 @@ void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText
   out.Add("troupe_format_level", "gauge",
           "The cluster's format level. Programs that do not know it cannot be nodes.",
           map.format_level);
+  out.Add("troupe_cluster_held", "gauge",
+          "1 from a restore until `troupe release`. The cluster then refuses writes.",
+          Restoration::Of(map).held() ? 1 : 0);
   out.Add("troupe_shards_primary", "gauge", "Shards that this node serves.", primaries);
   out.Add("troupe_shards_replicas", "gauge", "Replicas on this node, also those that it serves.",
           replicas);

@@ -17,8 +17,8 @@
 namespace troupe {
 namespace {
 
-// The deadline of a restored call must not pass while the shards are closed.
-constexpr absl::Duration kRestoredCallTime = absl::Hours(24);
+// The deadline of a restored call must not pass while the cluster is held.
+constexpr absl::Duration kRestoredCallTime = absl::Hours(24 * 14);
 
 // Letters of one lane must stay in order, and an answer needs its step.
 enum LetterOrder { kKeptOrTaken, kInOutbox, kWithinShard, kLetterOrders };

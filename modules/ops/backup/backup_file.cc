@@ -40,6 +40,9 @@ Manifest DecodeManifest(std::string_view bytes) {
                ReadId(in.getBase()),
                {},
                {TextOf(in.getBlobs())}};
+  const auto restoration = Restoration::Decode(TextOf(in.getRestoration()));
+  KJ_REQUIRE(restoration.has_value(), "the manifest of the backup is malformed");
+  out.info.restoration = *restoration;
   for (const uint64_t offset : in.getBlobOffsets()) out.blobs.offsets.push_back(offset);
   for (const auto type : in.getTypes()) ReadInto(type, out.info.types.emplace_back());
   for (const auto one : in.getShards()) {
@@ -82,6 +85,7 @@ std::string Manifest::Encode() const {
   WriteId(info.cluster, out->initCluster());
   out->setMadeAt(absl::ToUnixSeconds(info.made_at));
   out->setBlobs(DataOf(blobs.list));
+  if (info.restoration != Restoration()) out->setRestoration(DataOf(info.restoration.Encode()));
   out->setBlobOffsets(kj::arrayPtr(blobs.offsets.data(), blobs.offsets.size()));
   auto types = out->initTypes(static_cast<unsigned>(info.types.size()));
   for (unsigned i = 0; i < types.size(); ++i) Write(info.types[i], types[i]);

@@ -146,7 +146,9 @@ Task<BackupInfo> ClusterExport::CopyActors() {
   const Cut cut = co_await cutting;
   BackupInfo info{ClientAccess(client_).host().RandomId(), ClientAccess(client_).map()->cluster,
                   ClientAccess(client_).host().clock().WallNow()};
+  if (cut.at_ms != 0) info.made_at = absl::FromUnixMillis(cut.at_ms);
   info.format_level = cut.format_level;
+  info.restoration = cut.restoration;
   if (const absl::Status known = CheckKnowsLevel("the cluster", cut.format_level); !known.ok())
     co_await Fail(std::string(known.message()));
   for (const ShardId shard : calls_->shards()) info.lineages[shard] = cut.shards.at(shard).lineage;
@@ -210,6 +212,11 @@ kj::Promise<ClusterExport::Cut> ClusterExport::AskWorkers(ShardCalls::WriteExpor
       const MessageIn<wire::ExportAnswer> in(answer.bytes());
       cut->newest_map = std::max(cut->newest_map, {in->getMapVersion(), shard});
       cut->format_level = std::max(cut->format_level, in->getFormatLevel());
+      cut->at_ms = std::max(cut->at_ms, in->getNowMs());
+      // Only a higher format level can make it unreadable, and then the backup is refused.
+      const auto restoration = Restoration::Decode(TextOf(in->getRestoration()));
+      if (restoration && restoration->changes > cut->restoration.changes)
+        cut->restoration = *restoration;
       for (const auto listed : in->getShards()) {
         Shard& known = cut->shards[listed.getShard()];
         known = std::max(known, {listed.getEpoch(), listed.getLineage()});

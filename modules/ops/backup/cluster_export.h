@@ -68,6 +68,8 @@ class ClusterExport {
     std::map<ShardId, Shard> shards;
     std::pair<uint64_t, ShardId> newest_map;  // Its version, and a shard whose node has it.
     uint32_t format_level = 1;                // Of that map.
+    Restoration restoration;                  // Likewise.
+    int64_t at_ms = 0;  // By the cluster's time. 0 if the nodes are too old to say it.
   };
 
   Task<void> AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late);

@@ -9,6 +9,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/hosted_types.h"
@@ -32,6 +33,11 @@ kj::Promise<void> WriteNotes(ShardCalls& calls, std::vector<ShardId> shards, std
     return calls.Import(shard, [&](auto request) { request.setWriteNote(note.c_str()); })
         .ignoreResult();
   });
+}
+
+Restoration WhenFilled(Restoration present, absl::Time) {
+  if (present.held()) present.stage = Restoration::Stage::kHeld;
+  return present;
 }
 
 bool HasActor(const StoredBackup& backup, const ActorId& actor) {
@@ -58,6 +64,12 @@ ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, Resto
                               ", but the cluster only ", map_->format_level,
                               ": upgrade its nodes, and run `troupe raise-level`")));
   }
+  if (!options_.only && map_->format_level < kLevelOfMemos) {
+    Throw(
+        Failed(absl::StrCat("a restored cluster is held, which needs format level ", kLevelOfMemos,
+                            ", but this one has ", map_->format_level,
+                            ": run `troupe raise-level`, or the `troupe` of its nodes' version")));
+  }
   if (options_.only && !HasActor(backup, *options_.only)) {
     Throw(Failed(absl::StrCat("the backup has no actor ", NameOf(*options_.only, map_.get()))));
   }
@@ -79,12 +91,56 @@ Task<void> ClusterRestore::Close() {
   std::vector<ShardId> unfilled = shards_;
   outcome_.skipped_shards =
       std::erase_if(unfilled, [this](ShardId shard) { return IsFilled(shard); });
-  if (unfilled.empty()) co_return;
-  auto adding = AddOutlines();
-  co_await adding;
+  if (!unfilled.empty()) {
+    auto adding = AddOutlines();
+    co_await adding;
+  }
+  auto holding = options_.only ? AdmitOneActor() : Hold();
+  co_await holding;
   closed_.insert(unfilled.begin(), unfilled.end());
   auto closing = WriteNotes(calls_, unfilled, Note(Stage::kBegun));
   co_await closing;
+}
+
+Task<void> ClusterRestore::Hold() {
+  auto changing = hold_.Change([this](const Restoration& present, absl::Time now) {
+    now_ = now;
+    Restoration next = present.Filling(now);
+    next.restored_until = std::max(next.restored_until, backup_.info.made_at);
+    next.is_copy |= backup_.info.restoration.is_copy;
+    return next;
+  });
+  const Restoration held = co_await changing;
+  restored_at_ = held.held_at;
+}
+
+// Workflows have recorded requests, which must stay on their side of the line between a service and
+// its copies.
+Task<void> ClusterRestore::AdmitOneActor() {
+  auto reading = hold_.Read();
+  const ClusterHold::Reading present = co_await reading;
+  // A node of 1.0.0-rc.1 does not say its time.
+  restored_at_ = now_ = present.now != absl::UnixEpoch()
+                            ? present.now
+                            : ClientAccess(client_).host().clock().WallNow();
+  if (!options_.with_workflows || backup_.info.cluster == map_->cluster) co_return;
+  if (!present.restoration.is_copy && backup_.info.restoration.is_copy) {
+    co_await Fail(
+        "the backup is that of a copy, whose workflows must not run in the service: leave out "
+        "--with-workflows");
+  }
+  if (!present.restoration.is_copy && !present.restoration.held()) co_return;
+  auto changing = hold_.Change([this](Restoration next, absl::Time) {
+    // The manifest rounds its time down to a second.
+    next.restored_until = std::max(next.restored_until, backup_.info.made_at + absl::Seconds(1));
+    return next;
+  });
+  co_await changing;
+}
+
+WaitingWork ClusterRestore::CountWork(const WorkReaders& readers) const {
+  return CountWaitingWork(backup_, readers, now_,
+                          [this](const ActorId& actor) { return IsChosen(actor); });
 }
 
 Task<ClusterRestore::Outcome> ClusterRestore::Run() {
@@ -109,12 +165,17 @@ Task<ClusterRestore::Outcome> ClusterRestore::Run() {
   co_await completing;
   auto opening = WriteNotes(calls_, closed, "");
   co_await opening;
+  if (!options_.only) {
+    auto ending = hold_.Change(WhenFilled);
+    co_await ending;
+  }
   co_return std::move(outcome_);
 }
 
 kj::Promise<Payload> ClusterRestore::Import(ShardId shard, const ShardCalls::WriteImport& write) {
   return calls_.Import(shard, [&](auto request) {
     request.setBackup(options_.only ? 0 : backup_.info.id.lo);
+    request.setHoldsCluster(true);
     request.setIsNewHome(!HasGoneOn(shard));
     write(request);
   });
@@ -142,16 +203,23 @@ Task<uint64_t> ClusterRestore::CountLiveActors(Client& client) {
         .then([&actors, &unfinished](Payload&& answer) {
           const MessageIn<wire::ImportAnswer> in(answer.bytes());
           actors += in->getActors();
-          unfinished |= in->getNote().size() > 0;
+          const auto restoration = Restoration::Decode(TextOf(in->getRestoration()));
+          unfinished |= in->getNote().size() > 0 ||
+                        (restoration && restoration->stage == Restoration::Stage::kFilling);
         });
   });
   co_await counting;
   co_return unfinished ? 0 : actors;
 }
 
-kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
-  auto calls = kj::heap<ShardCalls>(client);
-  return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));
+Task<void> ClusterRestore::GiveUp(Client& client) {
+  ShardCalls calls(client);
+  auto opening = WriteNotes(calls, calls.shards(), "");
+  co_await opening;
+  if (ClientAccess(client).map()->format_level < kLevelOfMemos) co_return;
+  ClusterHold hold(client);
+  auto ending = hold.Change(WhenFilled);
+  co_await ending;
 }
 
 Task<void> ClusterRestore::ReadNotes() {
@@ -310,14 +378,33 @@ void ClusterRestore::Add(ActorUpdate image) {
   if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
   const ShardId shard = ShardOf(owner, *map_);
   if (IsFilled(shard)) return;
+  if (HasGoneOn(shard) && ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;
   std::string books;
-  if (HasGoneOn(shard)) {
-    if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;
-    image.books = books = ActorBooks{BooksSummary::Of(image.books)}.Encode({});
+  if (image.actor.type != kRowType) {
+    image.books = books = RestoredBooks(image.books, shard);
+    if (LeavesOutWorkflows() && image.state.empty() && books.empty()) return;
+  } else if (LeavesOutWorkflows()) {
+    const auto row = RowId::Decode(ActorId(image.actor));
+    if (row && TableOfRow(row->id) == kWorkflowsTable) return;
   }
   outcome_.actors += image.actor.type != kRowType;
   unsent_bytes_ += image.encoded_bytes();
   image.AppendTo(unsent_[shard]);
+}
+
+std::string ClusterRestore::RestoredBooks(std::string_view stored, ShardId shard) const {
+  ActorBooks books = ActorBooks::Read(stored, {});
+  if (HasGoneOn(shard)) books.begun = nullptr;
+  BooksSummary& summary = books.summary;
+  if (summary.used != absl::InfinitePast())
+    summary.used = LastUseAfterRestore(backup_.info, summary.used, restored_at_);
+  if (LeavesOutWorkflows()) {
+    // A wake time that is too early does no harm. Only workflows have labels.
+    summary.agenda.tables &= ~SetOf(kWorkflowsTable);
+    summary.agenda.labels = 0;
+    if (summary.agenda.tables == 0) summary.agenda = {};
+  }
+  return std::string(std::string_view(books.Encode({})));
 }
 
 kj::Promise<void> ClusterRestore::SendActors() {

@@ -8,6 +8,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/restored_rows.h"
 #include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
@@ -137,6 +138,19 @@ uint64_t CountLiveActors(const WorkerSelf& self, const LocalShard& shard) {
 void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ImportRequest>();
+  const std::string_view restoration = self.map->MemoOf(Restoration::kMemoKey);
+  if (request.getBackup() != 0 && !request.getHoldsCluster()) {
+    return call->Finish(Failed(
+        "this `troupe` is older than the nodes, and would let the restored actors run at once: use "
+        "the command of the nodes' version"));
+  }
+  if (request.isAwaitRestoration() &&
+      Restoration::Of(*self.map).changes < request.getAwaitRestoration())
+    return shard.SendBack(*call, "the node has not heard yet whether the cluster is held");
+  if (request.isSetRestoration()) {
+    self.control.Propose(SetMemo{Restoration::kMemoKey, std::string(restoration),
+                                 TextOf(request.getSetRestoration())});
+  }
   const bool adds = request.isActors() || request.isLetters();
   if ((adds || request.isComplete()) && !shard.closed()) {
     return call->Finish(
@@ -164,6 +178,8 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ImportAnswer>();
   out.setNote(shard.restore_note().c_str());
+  out.setRestoration(DataOf(restoration));
+  out.setNowMs(absl::ToUnixMillis(shard.WallNow()));
   out.setWasRestored(shard.replica().store().Has(RowOfRestore(request.getBackup())));
   if (request.isCountActors()) out.setActors(CountLiveActors(self, shard));
   if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;

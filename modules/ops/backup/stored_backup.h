@@ -10,6 +10,7 @@
 #include "kj/async.h"
 #include "troupe/actors/replication/actor_update.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/restoration.h"
 
 namespace troupe {
 
@@ -20,6 +21,7 @@ struct BackupInfo {
   std::map<ShardId, uint64_t> lineages = {};  // Of all its shards.
   std::vector<HostedType> types = {};         // With the outlines that its actors need.
   uint32_t format_level = 1;                  // That of its cluster at the cut.
+  Restoration restoration = {};               // Likewise.
 };
 
 struct StoredBackup {

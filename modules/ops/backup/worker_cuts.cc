@@ -62,6 +62,8 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   auto out = message.initRoot<wire::ExportAnswer>();
   out.setMapVersion(self_.map_version());
   out.setFormatLevel(self_.map->format_level);
+  out.setRestoration(DataOf(self_.map->MemoOf(Restoration::kMemoKey)));
+  out.setNowMs(absl::ToUnixMillis(shard.WallNow()));
   switch (request.which()) {
     case wire::ExportRequest::PREPARE:
       if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));

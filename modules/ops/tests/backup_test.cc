@@ -313,8 +313,7 @@ TEST_P(BackupTest, ThatIsRestoredAgainReplaysNoOpenMethod) {
   Restore();
   cluster_->Run(absl::Seconds(3));
   cluster_->Await(At("giver").Erase());
-  const StoredBackup stored = backup_.backup();
-  cluster_->Await(ClusterRestore(*client_, stored).Run());
+  backup_.OfferTo(*cluster_, *client_);
   cluster_->Run(absl::Seconds(3));
   EXPECT_EQ(Coins("slow"), 1);
   EXPECT_EQ(Coins("giver"), 0);

@@ -36,12 +36,20 @@ class ExportedActors final : private BackupSink {
               };
             }};
   }
-  ClusterRestore::Outcome OfferTo(sim::Cluster& cluster, Client& client,
+  // Leaves the cluster held.
+  ClusterRestore::Outcome Restore(sim::Cluster& cluster, Client& client,
                                   RestoreOptions options = {}) const {
     cluster.Await(client.Connected(absl::Seconds(5)));
     const StoredBackup stored = backup();
     ClusterRestore restore(client, stored, std::move(options));
     return cluster.Await(restore.Run());
+  }
+  // Releases the cluster as the service.
+  ClusterRestore::Outcome OfferTo(sim::Cluster& cluster, Client& client,
+                                  RestoreOptions options = {}) const {
+    const auto outcome = Restore(cluster, client, options);
+    if (!options.only) cluster.Await(ClusterHold(client).ReleaseAsService());
+    return outcome;
   }
   // Throws if an actor is refused.
   ClusterRestore::Outcome PutInto(sim::Cluster& cluster, Client& client,

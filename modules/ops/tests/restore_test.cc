@@ -49,9 +49,7 @@ class RestoreTest : public TopicTest {
       return store.Has(RowId{{0, ""}, 1}.Encode());
     });
   }
-  size_t StoredActors() {
-    return Sum([](const ActorStore& store) { return store.size_without_rows(); });
-  }
+  void Release() { cluster_->Await(ClusterHold(*client_).ReleaseAsService()); }
   size_t Sum(size_t (*count)(const ActorStore&)) {
     size_t sum = 0;
     for (const auto& name : cluster_->names()) {
@@ -144,9 +142,9 @@ TEST_P(RestoreTest, RunsNothingWhileItIsInterruptedAndGoesOnWhenItIsRunAgain) {
     cluster_->Restart(victim);
     cluster_->Run(absl::Seconds(3));
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-    // If only the last answers were missed, all shards are open, and the restore is done.
-    done |= ClosedShards() == 0 && StoredActors() > 0;
   }
+  EXPECT_EQ(ClosedShards(), 0u);
+  Release();
   ExpectEachItemOnce();
 }
 
@@ -156,7 +154,7 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   BackUpAndStartAnew();
   Interrupt();
   EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
-              HasSubstr("closed until `troupe restore` is done"));
+              HasSubstr("A restore runs or was interrupted"));
   EXPECT_FALSE(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))).healthy());
   const auto reader = client_->Get<Reader>("r0", {.deadline = absl::Seconds(10)});
   EXPECT_THAT(ErrorOf(reader.Follow("other").AsPromise().ignoreResult()),
@@ -168,14 +166,20 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   EXPECT_THAT(ErrorOf(ClusterRestore(*client_, another).Run().AsPromise().ignoreResult()),
               HasSubstr("is not finished: run it again, or end it with"));
 
+  const auto before = published_;
   auto waiting = Daily().Publish([&](auto& all) { all.Item(++published_, "news"); });
   cluster_->Run(absl::Seconds(1));
   backup_.PutInto(*cluster_, *client_);
-  cluster_->Await(kj::mv(waiting));
+  EXPECT_THAT(ErrorOf(kj::mv(waiting).AsPromise().ignoreResult()), HasSubstr("`troupe release`"));
+  published_ = before;
   ExpectEachItemOnce();
 
   Interrupt();
+  ClusterHold hold(*client_);
+  EXPECT_THAT(ErrorOf(hold.ReleaseAsService().AsPromise().ignoreResult()),
+              HasSubstr("the restore is not finished"));
   cluster_->Await(ClusterRestore::GiveUp(*client_));
+  Release();
   ExpectEachItemOnce();
 }
 

@@ -179,10 +179,13 @@ class SchemaChangeTest : public ClusterFixture {
   std::string RestoreError(std::vector<std::string> without = {}) {
     cluster_->Await(client_->Connected(absl::Seconds(5)));
     const StoredBackup backup = backup_.backup();
-    return ErrorOf(kj::evalNow([&] {
+    const std::string error = ErrorOf(kj::evalNow([&] {
       auto restore = kj::heap<ClusterRestore>(*client_, backup, RestoreOptions{without});
       return restore->Run().AsPromise().ignoreResult().attach(kj::mv(restore));
     }));
+    ClusterHold hold(*client_);
+    if (cluster_->Await(hold.Read()).restoration.held()) cluster_->Await(hold.ReleaseAsService());
+    return error;
   }
 
   ~SchemaChangeTest() noexcept override {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "troupe/membership/map/restoration.h"
 #include "troupe/queries/shard/shard_scans.h"
 #include "troupe/queries/shard/shard_walk.h"
 #include "troupe/rpc/status.h"
@@ -67,6 +68,7 @@ std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
   if (!shard.MayChange() || !ClusterClock::Of(self_.host).MayExpire()) return std::nullopt;
   // The stored time of the last call may be too early by the pause between walks, and a sixteenth.
   const absl::Time too_old = shard.WallNow() - *type.options.expire_after * 9 / 8;
+  const Restoration restoration = Restoration::Of(*self_.map);
   std::optional<ActorId> next;
   if (range.end.type == type.id) next = range.end;
   std::vector<ActorId> expired, undated;
@@ -80,8 +82,9 @@ std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
     const bool dated = books.life == *type.options.expire_after;
     if (Activation* active = shard.activations().Find(id)) {
       active->NoteUse();
-    } else if (SizeOfRow(stored.state) > 0 && (!dated || books.used < too_old) &&
-               !books.MustRun() && books.agenda.wake.never()) {
+    } else if (SizeOfRow(stored.state) > 0 &&
+               (!dated || restoration.LastUse(books.used) < too_old) && !books.MustRun() &&
+               books.agenda.wake.never()) {
       (dated ? expired : undated).push_back(id);
     }
     return true;

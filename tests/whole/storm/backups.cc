@@ -81,20 +81,24 @@ std::string WhyBooksAreOff(TraderBooks before, TraderBooks books) {
   return WhyDealsAreOff(books);
 }
 
-// As an operator does, runs the restore again until it succeeds.
+// As an operator does, runs the restore and then the release again until each succeeds.
 Task<void> RestoreTraders(Client& client, StoredBackup backup) {
   RestoreOptions options;
   for (const HostedType& type : backup.info.types) {
     if (ClientAccess(client).map()->FindType(type.id) == nullptr)
       options.without.push_back(type.name);
   }
-  while (true) {
+  for (bool is_restored = false;;) {
     auto restoring = kj::evalNow([&] {
+      if (is_restored) {
+        auto hold = kj::heap<ClusterHold>(client);
+        return hold->ReleaseAsService().AsPromise().ignoreResult().attach(kj::mv(hold));
+      }
       auto restore = kj::heap<ClusterRestore>(client, backup, options);
       return restore->Run().AsPromise().ignoreResult().attach(kj::mv(restore));
     });
     auto restored = co_await Settled(restoring);
-    if (restored.ok()) co_return;
+    if (restored.ok() && std::exchange(is_restored, true)) co_return;
     auto waiting = ClientAccess(client).timer().afterDelay(1 * kj::SECONDS);
     co_await waiting;
   }
