@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "kj/debug.h"
+#include "troupe/actors/names/renamed.h"
 #include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/value_form.h"
@@ -264,8 +265,12 @@ void TypeSchema::AddMethods(capnp::InterfaceSchema interface) {
 }
 
 const TypeSchema::Method* TypeSchema::Find(std::string_view method) const {
-  auto it = methods_.find(method);
-  return it == methods_.end() ? nullptr : &it->second;
+  if (const auto it = methods_.find(method); it != methods_.end()) return &it->second;
+  for (const auto& [name, renamed] : methods_) {
+    if (FormerNames(renamed.schema.getProto().getAnnotations()).contains(std::string(method)))
+      return &renamed;
+  }
+  return nullptr;
 }
 
 const TypeSchema::Method* TypeSchema::Find(uint64_t interface_id, uint16_t method_id) const {

@@ -55,5 +55,7 @@ deploy "$renamed"
 until_true has_state '{"count":5}'
 troupe call Buyer/orders approve '{"id": "1"}'
 [[ $(troupe call Buyer/orders bookResult '{"id": "1"}') == '{"cents":900}' ]]
+curl -fsS --json '{"id": "1"}' "http://$node/actors/Buyer/orders/orderResult" | grep -qF 900
+curl -fsS --json '{"cents": 1}' "$TILL"
 deploy "$first"
-until_true has_state '{"charges":5}'
+until_true has_state '{"charges":6}'
