@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "capnp/dynamic.h"
+#include "troupe/actors/names/renamed.h"
 #include "troupe/actors/schemas/secrets.h"
 #include "troupe/runtime/program_build.h"
 
@@ -94,9 +95,23 @@ void ShowStep(WorkflowPart& part, const Record& record, const Step& step, const 
   }
 }
 
+// A stored signal has the name that its method had when it arrived.
+kj::Maybe<capnp::InterfaceSchema::Method> FindSignal(capnp::InterfaceSchema type,
+                                                     const std::string& name) {
+  for (const auto method : type.getMethods()) {
+    const auto proto = method.getProto();
+    if (proto.getName() == name.c_str() || FormerNames(proto.getAnnotations()).contains(name))
+      return method;
+  }
+  for (const auto parent : type.getSuperclasses()) {
+    KJ_IF_MAYBE (method, FindSignal(parent, name)) return *method;
+  }
+  return nullptr;
+}
+
 // Returns the parameters of a signal as text, or nothing if this program lacks its method.
 std::string TextOfSignal(WorkflowPart& part, const Input& signal) {
-  KJ_IF_MAYBE (method, part.actor.type().interface.findMethodByName(signal.name.c_str())) {
+  KJ_IF_MAYBE (method, FindSignal(part.actor.type().interface, signal.name)) {
     IncomingMessage message(Payload::Own(CopyWords(signal.signal_message())),
                             part.actor.origins.OfTurns());
     return Cut(
