@@ -40,6 +40,14 @@ class CallScope : public CallOrigin {
   // Returns true if an operator has allowed a replay to take the recorded answers, although its
   // calls differ from the recorded ones.
   virtual bool AcceptsRecordedCalls() const { return false; }
+  // The cluster's format level, which says in which form a fingerprint is recorded.
+  virtual uint32_t format_level() const { return 1; }
+  // For the results of a method that a module has called inside one of its own calls. Resolves to
+  // them, but waits while they have fields that only other nodes know (docs/protocol.md P6.8).
+  virtual kj::Promise<Payload> WhenKnown(const ActorId& /*callee*/, uint64_t /*interface_id*/,
+                                         uint16_t /*method_id*/, Payload results) {
+    return results;
+  }
   // For a choice that depends on the time, on chance or on the user's code. In a replay, returns
   // what the method has chosen under this `name` before. Otherwise records `choice`, and returns
   // nullopt.

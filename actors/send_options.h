@@ -13,6 +13,10 @@
 #include "troupe/actors/call_options.h"
 #include "troupe/runtime/ids.h"
 
+namespace capnp {
+class StructSchema;
+}
+
 namespace troupe {
 
 inline constexpr size_t kIdempotencyKeyBytesMax = 256;
@@ -35,7 +39,8 @@ struct SendOptions {
   // The method's annotations $Troupe.deadline and $Troupe.readOnly.
   absl::Duration usual_deadline = kDeadlineDefault;
   bool is_read = false;
-  bool ignores_declared_errors = false;  // See TellOptions.
+  bool ignores_declared_errors = false;              // See TellOptions.
+  capnp::StructSchema (*params_schema)() = nullptr;  // Null if the caller does not know it.
 
   absl::Duration TimeLimit() const { return deadline.value_or(usual_deadline); }
 };

@@ -32,6 +32,7 @@
 namespace troupe {
 
 class FrameworkMethods;
+class KnownFields;
 class Registry;
 namespace workflows {
 class Steps;
@@ -44,6 +45,7 @@ struct MethodInfo {
   capnp::List<capnp::schema::Annotation>::Reader annotations = {};
   bool HasAnnotation(uint64_t id) const;
   TableId screened_by = 0;  // The part that sees each call before it runs (DeepPart::Screen()).
+  std::shared_ptr<const KnownFields> params = nullptr, results = nullptr;  // Null for `$erase`.
 };
 
 struct ActorType {

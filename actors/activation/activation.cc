@@ -7,12 +7,14 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/activation/loose_ends.h"
 #include "troupe/actors/activation/method_metadata.h"
+#include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/cluster_clock.h"
@@ -85,6 +87,17 @@ bool ErasesUnfitActor(const KeptState& kept, const InboundCall& call) {
   return IsErase(call.header()) && (kept.agenda == nullptr || !kept.agenda->has_savepoint());
 }
 
+// Returns the error unless the call can run in a cluster that is held (P6.33).
+std::optional<kj::Exception> WhyRefusedInHold(const ActorSelf& self, const KeptState& kept,
+                                              const InboundCall& call) {
+  const bool reads = call.header().interface_id != kActivationInterface && self.IsRead(call);
+  if (reads && kept.savepoint == nullptr) return std::nullopt;
+  return Overloaded(
+      absl::StrCat(self.Describe(call), " did not run: ",
+                   reads ? "the actor is in an open transaction, and " : "", kClusterIsHeld),
+      ErrorCode::kHeld);
+}
+
 const char* PlaceOf(TurnKind kind) {
   if (kind == TurnKind::kActivate) return place::kLoad;
   return kind == TurnKind::kTimer ? place::kTimer : place::kEnd;
@@ -152,6 +165,9 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 
   // ---- Calls that begin no new turn
   if (replay_.pending() && replay_.Adopt(call)) return true;
+  if (self_.shard.cluster_is_held) [[unlikely]] {
+    if (auto why = WhyRefusedInHold(self_, kept_, *call)) return refuse(*std::move(why));
+  }
   if (self_.unfit() && !ErasesUnfitActor(kept_, *call))
     return refuse(
         Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
@@ -183,6 +199,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     call->Finish(failures_.SentBack());
     return true;
   }
+  if (RefusesAsTooNew(*call)) return true;
   if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
   if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
 
@@ -245,6 +262,20 @@ bool Activation::RefusesAsOverload(InboundCall& call) {
   const bool comes_back = *away < patience || header.patience == wire::Patience::MAY_HAVE_RUN;
   comes_back ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
              : call.Finish(Overloaded(why, ErrorCode::kBusy));
+  return true;
+}
+
+// Returns true, and answers the call, if this program would ignore some of its parameters (P6.8).
+// The call is sent back if another member may know them, and otherwise treated like one of a method
+// that this program lacks.
+bool Activation::RefusesAsTooNew(InboundCall& call) {
+  const std::string why = HoldNewerParams(self_, self_.InfoOf(call), call.params());
+  if (why.empty()) [[likely]]
+    return false;
+  const std::string text = absl::StrCat(self_.Describe(call), " did not run: ", why);
+  call.Finish(IsOutdated(self_, self_.id.type)
+                  ? CallOutcome(Moved{0, text})
+                  : RefusalOf(call.header().patience, Unimplemented(text)));
   return true;
 }
 
@@ -327,7 +358,8 @@ bool Activation::RunTurns() {
     if (self_.stopped || !HasWork()) break;
     // An urgent call, such as the end of a transaction, does not wait for a slice. It runs no
     // method, and other calls wait for it.
-    if (parts_ != nullptr && parts_->has_urgent() && !TooDeep()) {
+    const bool is_held = self_.shard.cluster_is_held;
+    if (parts_ != nullptr && parts_->has_urgent() && !TooDeep() && !is_held) {
       parts_->RunUrgent();
       continue;
     }
@@ -349,7 +381,7 @@ bool Activation::RunTurns() {
       continue;
     }
     object_.CancelRestart();
-    if (replay_.pending()) {
+    if (replay_.pending() && !is_held) {
       if (!StartReplay()) return false;
     } else if (auto next = NextEntry()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
@@ -363,6 +395,7 @@ bool Activation::RunTurns() {
 }
 
 bool Activation::HasWork() const {
+  if (self_.shard.cluster_is_held) return NextEntry().has_value() && !retirement_.deactivated();
   if (parts_ != nullptr && parts_->has_urgent()) return true;
   if (replay_.pending()) return !self_.unfit();
   if (tentative()) return NextEntry().has_value();
@@ -377,6 +410,10 @@ bool Activation::HasWork() const {
 // Returns the index of the mailbox entry that may run next, if any. While the actor has a
 // savepoint, only calls with its claim may run.
 std::optional<size_t> Activation::NextEntry() const {
+  if (self_.shard.cluster_is_held) {  // Reads overtake timers, wakes and replays, which all wait.
+    if (tentative() || self_.shard.moving()) return std::nullopt;
+    return mailbox_.Find([this](const InboundCall& call) { return self_.IsRead(call); });
+  }
   if (tentative()) {
     if (!mailbox_.HasClaim(kept_.savepoint->claim)) return std::nullopt;
     return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
@@ -391,7 +428,7 @@ std::optional<size_t> Activation::NextEntry() const {
 
 // Lets the actor's parts do the work that must not happen within a turn.
 void Activation::BetweenTurns() {
-  if (parts_ == nullptr || self_.stopped) return;
+  if (parts_ == nullptr || self_.stopped || self_.shard.cluster_is_held) return;
   const bool was_tentative = tentative();
   parts_->BetweenTurns();
   if (was_tentative && !tentative()) return BetweenTurns();  // Work waited for the savepoint.
@@ -930,6 +967,18 @@ void Activation::OnCodeEnded(kj::Maybe<kj::Exception> failure) {
 }
 
 // The turn's code may be on the stack, so the turn is undone a little later.
+bool Activation::HoldsBack(uint64_t type, uint64_t interface_id, uint16_t method_id,
+                           const Payload& results) {
+  if (HoldNewerResults(self_, {type, interface_id, method_id}, results).empty()) return false;
+  if (std::exchange(holds_results_, true)) return true;
+  tasks_.add(self_.host.timer().afterDelay(ToKj(kNewerResultsAgain)).then([this] {
+    holds_results_ = false;
+    if (!self_.stopped && turn_ != nullptr && turn_->journal != nullptr)
+      turn_->journal->HandOutAgain();
+  }));
+  return true;
+}
+
 void Activation::OnRefused() {
   turn_->may_be_refused = true;
   tasks_.add(kj::evalLater([this, number = turn_->number] {
@@ -1051,7 +1100,7 @@ absl::Time Activation::Look(absl::Time now) {
     deadline = monitor_.AnswerLateClients(now);
     parts_ != nullptr && parts_->erases_now() ? EndTurnsForErasure(now) : EndOverdueTurns(now);
   }
-  if (holder() != nullptr) holder()->Look(now);
+  if (holder() != nullptr && !self_.shard.cluster_is_held) holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
   // turn may have begun since the last check, so check the mailbox again.
   if (!mailbox_.empty() && self_.shard.moving()) RunReady();

@@ -208,6 +208,7 @@ class Activation final : private ActorTurns,
   // ---- Calls that arrive
   std::optional<kj::Exception> WhyNotAdmitted(const InboundCall& call) const;
   bool RefusesAsOverload(InboundCall& call);
+  bool RefusesAsTooNew(InboundCall& call);
   void NoteArrival();
   bool IsFree() const;
   bool IsFreeFor(absl::Time now, bool read_only) const;
@@ -278,6 +279,8 @@ class Activation final : private ActorTurns,
   ActorParts& Parts() override;
   void OnShared() override;
   void OnRefused() override;
+  bool HoldsBack(uint64_t type, uint64_t interface_id, uint16_t method_id,
+                 const Payload& results) override;
   const TaskGroup& task_group() const override { return turn_->tasks; }
   // Implements ActorTimers::Owner.
   void OnTimer(kj::Own<ActorTimer::Entry> entry) override;
@@ -312,6 +315,7 @@ class Activation final : private ActorTurns,
     kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
   CopyPacer copy_pacer_;
+  bool holds_results_ = false;    // HoldsBack() has set a timer.
   bool waits_for_trial_ = false;  // The last result of WaitsForTrial().
   kj::Own<void> backlog_;         // Counts for Overload while the actor waits for a slice.
   Router::Caller caller_;

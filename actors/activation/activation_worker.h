@@ -82,6 +82,17 @@ class UnknownFieldsCache {
   std::map<uint64_t, Entry> by_type_;
 };
 
+// Remembers of which types another member has a newer schema than this node, until the cluster map
+// changes.
+class OutdatedTypes {
+ public:
+  bool Has(uint64_t type, std::string_view node, const ClusterState& map);
+
+ private:
+  uint64_t map_version_ = 0;
+  std::vector<uint64_t> types_;
+};
+
 class ActivationWorker {
  public:
   // The objects that each turn needs. They are held here so that it takes no virtual call.
@@ -103,6 +114,7 @@ class ActivationWorker {
 
   WaitingRuns waiting_runs;
   UnknownFieldsCache unknown_fields;
+  OutdatedTypes outdated_types;
 
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;

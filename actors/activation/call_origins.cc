@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
@@ -58,6 +59,21 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   void Detach() { calls_ = nullptr; }
   CallOrigins* calls() const { return calls_; }  // Null after Detach().
+
+  // Resolves to `results` as soon as the actor may read them (newer_calls.h).
+  kj::Promise<Payload> WhenKnown(const CalledMethod& called, Payload results) {
+    if (calls_ == nullptr || HoldNewerResults(calls_->self_, called, results).empty())
+      return results;
+    auto again = [self = kj::addRef(*this), called, results = std::move(results)]() mutable {
+      return self->WhenKnown(called, std::move(results));
+    };
+    return calls_->self_.host.timer().afterDelay(ToKj(kNewerResultsAgain)).then(kj::mv(again));
+  }
+  kj::Promise<Payload> WhenKnown(const CalledMethod& called, kj::Promise<Payload> answer) {
+    return answer.then([self = kj::addRef(*this), called](Payload&& results) mutable {
+      return self->WhenKnown(called, std::move(results));
+    });
+  }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
@@ -190,6 +206,13 @@ class CallOrigins::TurnScope final : public CallScope {
   void NoteNoEffect(const ActorId& callee, Id128 call) override {
     if (journal() != nullptr) journal()->NoteNoEffect(call, callee);
   }
+  uint32_t format_level() const override {
+    return turns_->calls() == nullptr ? 1 : turns_->calls()->self_.worker.map().format_level;
+  }
+  kj::Promise<Payload> WhenKnown(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
+                                 Payload results) override {
+    return turns_->WhenKnown({callee.type, interface_id, method_id}, std::move(results));
+  }
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     return journal() == nullptr ? std::nullopt : journal()->RecallOrNote(name, choice);
   }
@@ -232,8 +255,9 @@ Journal& CallOrigins::BeginJournal() {
   if (const auto early = kept_.turn->early_now) journal.Now([early] { return *early; });
   for (; !frame.early_reads.empty(); frame.early_reads.pop_front()) {
     const auto& read = frame.early_reads.front();
-    journal.NoteDirectRead(
-        TakeStep(read.callee, read.interface_id, read.method_id, read.params, {}), read.results);
+    journal.NoteDirectRead(TakeStep(read.callee, read.interface_id, read.method_id, read.params,
+                                    {.params_schema = read.params_schema}),
+                           read.results);
   }
   return journal;
 }
@@ -243,7 +267,9 @@ StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint
   if (records()) JournalOfRun();  // The early reads get their numbers first.
   Id128 id = options.id ? *options.id : kept_.Frame().TakeStep(callee, interface_id, method_id);
   return {id, callee, interface_id, method_id,
-          options.checksum ? *options.checksum : LazyChecksum(interface_id, method_id, params)};
+          options.checksum
+              ? *options.checksum
+              : CallFingerprint(interface_id, method_id, params, SchemaOfParams(options))};
 }
 
 // Refuses the run, and returns true, if it would add to a load that is too high already (R3).
@@ -335,8 +361,9 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
     header.metadata = read ? read->header().metadata.And(options.metadata) : options.metadata;
     header.only_reads = true;
     TryLocal(header);
-    return CallWithoutTurn(std::move(header), std::move(params),
-                           DeadlineOf(options, self_.Now(), read));
+    return of_turns_->WhenKnown({target.type, interface_id, method_id},
+                                CallWithoutTurn(std::move(header), std::move(params),
+                                                DeadlineOf(options, self_.Now(), read)));
   }
   if (kept_.turn->tentative) return RejectedCall(self_.parts->holder()->ForbidCall(target));
   if (ChangesFromTransactionBody(target, options) &&
@@ -426,9 +453,13 @@ kj::Promise<Payload> CallOrigins::CallOutsideOfShards(StepKey&& key, CallHeader&
 }
 
 kj::Promise<Payload> CallOrigins::Route(CallHeader header, Payload params, absl::Time deadline) {
-  if (header.local_epoch != 0)
-    return self_.caller.Call(std::move(header), std::move(params), deadline);
-  return of_turns_->Send(std::move(header), std::move(params), deadline);
+  const CalledMethod called{header.actor.type, header.interface_id, header.method_id};
+  if (header.local_epoch != 0) {
+    return of_turns_->WhenKnown(called,
+                                self_.caller.Call(std::move(header), std::move(params), deadline));
+  }
+  return of_turns_->WhenKnown(called,
+                              of_turns_->Send(std::move(header), std::move(params), deadline));
 }
 
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
@@ -463,14 +494,12 @@ kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request, SendReq
   const ActorId service{0, request.target.substr(0, kKeyBytesMax)};
   StepKey key =
       TakeStep(service, 0, 0, request.content, {.checksum = ArgumentHash(0, 0, request.content)});
-  Query query;
+  const absl::Time now = self_.worker.WallNow();
   SentBefore before;
-  if (request.has_effect) {
-    const absl::Time now = self_.worker.WallNow();
-    query = {.kind = Query::Kind::kEffect, .begins = now};
-    before.at = JournalOfRun().WhenBegun(key, now);
-  }
-  query.attempt = [send = kj::mv(send), before]() mutable { return send(before); };
+  if (request.has_effect) before.at = JournalOfRun().WhenBegun(key, now);
+  Query query{.attempt = [send = kj::mv(send), before]() mutable { return send(before); },
+              .kind = request.has_effect ? Query::Kind::kEffect : Query::Kind::kOther,
+              .begins = now};
   return JournalOfRun().Make(std::move(key), std::move(query));
 }
 
@@ -620,8 +649,8 @@ void CallOrigins::RecordDirectRead(const Nearby& call, StartedCall& out) {
   if (out.later == nullptr && kept_.turn->journal == nullptr &&
       early_reads.size() < kEarlyReadsMax &&
       call.params.size_bytes() + out.results.size_bytes() <= kEarlyReadBytesMax)
-    return early_reads.push_back(
-        {target, call.interface_id, call.method_id, call.params, out.results});
+    return early_reads.push_back({target, call.interface_id, call.method_id, call.params,
+                                  out.results, call.options.params_schema});
   StepKey key = TakeStep(target, call.interface_id, call.method_id, call.params, call.options);
   if (out.later == nullptr) return JournalOfRun().NoteDirectRead(std::move(key), out.results);
   CallHeader header = HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/newer_calls.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -38,6 +39,9 @@ std::optional<kj::Exception> PendingReplay::WhyForbidden() const {
                                       " lacks the method ", header.method_id, " of ",
                                       self_.type.name));
   }
+  if (const auto why = HoldNewerParams(self_, self_.InfoOf(*call()), call()->params());
+      !why.empty())
+    return Unimplemented(why);
   return forced() ? std::nullopt : self_.WhyQuarantined(*call());
 }
 

@@ -22,6 +22,7 @@
 #include "troupe/actors/channels/journal.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/rows.h"
+#include "troupe/actors/send_options.h"
 
 namespace troupe {
 
@@ -55,6 +56,7 @@ struct TurnFrame : Recycled {
     uint16_t method_id;
     Payload params;
     Payload results;
+    capnp::StructSchema (*params_schema)();
   };
   RecycledList<EarlyRead> early_reads = {};
 

@@ -10,6 +10,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/map/hosted_types.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -180,6 +181,14 @@ const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
     if (!may_come) return {.place = Place::kLost, .why = WhyNotHosted(actor, "", *map_)};
     return Nowhere(
         absl::StrCat("no node that is up hosts the type, in cluster map ", map_->version));
+  }
+  if (NumberOfPoolKey(actor.key) == kToNewestSchema) {
+    if (const NodeEntry* newest = FindNodeWithNewestSchema(*map_, actor.type)) {
+      if (newest->boot == self_) return {Place::kHere};
+      if (Link* link = LinkTo(*newest)) return {Place::kNode, newest->boot, link};
+      return Nowhere(
+          absl::StrCat("no connection to node ", newest->name, ", which has the newest schema"));
+    }
   }
   const size_t tries = static_cast<size_t>(attempts);
   const size_t first = Spread(*NumberOfPoolKey(actor.key), nodes.size()) + tries;

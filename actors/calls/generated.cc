@@ -50,6 +50,7 @@ StartedCall OutCall::Begin() {
   SendOptions options = ref_.options_;
   if (deadline_ > absl::ZeroDuration()) options.usual_deadline = deadline_;
   options.is_read = is_read_;
+  options.params_schema = params_schema_;
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "capnp/any.h"
 #include "capnp/capability.h"
+#include "capnp/schema.h"
 #include "kj/async.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/any_ref.h"
@@ -31,11 +32,13 @@ class OutCall {
 
   template <typename Struct>
   typename Struct::Builder Params() {
+    params_schema_ = &capnp::Schema::from<Struct>;
     return message_.Init<Struct>();
   }
 
   template <typename Reader>
   void SetParams(Reader params) {
+    params_schema_ = &capnp::Schema::from<capnp::FromReader<Reader>>;
     message_.root().setAs<capnp::FromReader<Reader>>(params);
   }
 
@@ -94,6 +97,7 @@ class OutCall {
   const absl::Duration deadline_;
   const bool is_read_;
   std::span<const internal::ErrorClass* const> errors_;
+  capnp::StructSchema (*params_schema_)() = nullptr;
   OutgoingMessage message_;
 };
 

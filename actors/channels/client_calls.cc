@@ -2,10 +2,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/call_fingerprint.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/actors/type_table.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/invariant.h"
 
@@ -47,11 +51,19 @@ const Id128* KeyIn(const CallHeader& call) {
   return id != nullptr && id->sequence == kChosenId ? &id->client : nullptr;
 }
 
-uint64_t ChecksumOf(const InboundCall& call) {
+CallFingerprint FingerprintOfCall(const InboundCall& call) {
   const CallHeader& header = call.header();
-  const std::string_view given = header.metadata.Find(kArgumentsHash);
-  return ArgumentHash(header.interface_id, header.method_id,
-                      given.empty() ? call.params() : Payload::Own(CopyWords(given)));
+  if (const std::string_view given = header.metadata.Find(kArgumentsHash); !given.empty())
+    return ArgumentHash(header.interface_id, header.method_id, Payload::Own(CopyWords(given)));
+  const KnownFields* const known = call.method == nullptr ? nullptr : call.method->params.get();
+  return {header.interface_id, header.method_id, call.params(),
+          known == nullptr ? std::nullopt : std::optional(known->schema())};
+}
+
+// A program cannot tell what the values of unknown fields mean, such as whether they are defaults.
+bool HasUnknownFields(const InboundCall& call) {
+  return call.method != nullptr && call.method->params != nullptr &&
+         call.method->params->FindUnknown(call.params()).has_value();
 }
 
 // Answers a call that does not run. Returns false, which is the result of Admit() for such a call.
@@ -192,8 +204,14 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
                 : ClientCall{NameOfKey(id->client, header), kChosenId};
     }
     Key* const key = KeyOf(header);
-    if (key != nullptr && key->checksum != ChecksumOf(*call))
-      return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
+    if (key != nullptr && !FingerprintOfCall(*call).Matches(key->checksum)) {
+      if (!HasUnknownFields(*call)) return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
+      return TurnAway(*call, Overloaded(absl::StrCat(
+                                 owner_.Describe(*call),
+                                 " cannot be compared with the first call of its idempotency key, "
+                                 "because its parameters have fields that this node lacks; call "
+                                 "again after the update")));
+    }
     Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
     if (known.open != nullptr || slot.open != nullptr) {
       // The call is still open, so this arrival is a retry, and waits for the same answer.
@@ -318,7 +336,7 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
     // An idempotency key has one open call, even if several clients use it (C19).
     TROUPE_INVARIANT(key.open == nullptr, *id);
     key.open = &call;
-    key.checksum = ChecksumOf(call);
+    key.checksum = FingerprintOfCall(call).AtLevel(owner_.map().format_level);
     if (is_new) {
       key.principal = AccountOf(call.header());
       quotas_.Charge({AnswerQuotas::Use::kKeys, key.principal}, key.charged, CostOf(1, 0));

@@ -32,6 +32,8 @@
 
 namespace troupe {
 
+struct ClusterState;
+
 // What a shard knows of a call, under its sequence number or under its idempotency key.
 struct KnownCall {
   InboundCall* open = nullptr;   // Set while the call waits or runs, or its answer is not safe.
@@ -53,6 +55,7 @@ class ClientCalls final : private InboundCall::Watcher {
   class Owner {
    public:
     virtual bool serves() const = 0;  // False from the moment at which the epoch has ended.
+    virtual const ClusterState& map() const = 0;
     virtual std::string Describe(const InboundCall& call) const = 0;
 
    protected:

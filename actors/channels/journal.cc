@@ -183,7 +183,7 @@ Journal::Step* Journal::Find(Id128 id, ActorView callee) {
 Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
   if (!replays_) return nullptr;
   const auto differs = [&key](const Step* step) {
-    return step != nullptr && step->checksum.value() != key.checksum.value();
+    return step != nullptr && !key.checksum.Matches(step->checksum.value());
   };
   Step* step = Find(key.id, key.callee);
   // A replay may make a query with other arguments. The next replay may need the first record
@@ -192,7 +192,12 @@ Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
   const bool is_accepted =
       accepts_ && key.callee.type != 0 && key.interface_id == kActivationInterface;
   if (differs(step) && !step->note.is_effect && !is_accepted) {
-    key.id.hi ^= key.checksum.value() | 1;
+    const auto id_at = [&, id = key.id](uint32_t level) {
+      return Id128{id.hi ^ (key.checksum.AtLevel(level) | 1), id.lo};
+    };
+    key.id = id_at(1);  // The format level may have risen since the query was recorded.
+    if (Find(key.id, key.callee) == nullptr && shard_ != nullptr)
+      key.id = id_at(shard_->map().format_level);
     step = Find(key.id, key.callee);
   }
   if (differs(step) && !accepts_ && !Mutated(kDivergenceIgnored)) return nullptr;
@@ -267,7 +272,8 @@ void Journal::Write() {
   listed_ = false;
   for (Step* step : unwritten_) {
     step->unwritten = false;
-    step->checksum = step->note.checksum = step->checksum.value();  // Frees the arguments.
+    step->note.checksum = step->checksum.AtLevel(shard_->map().format_level);
+    step->checksum = step->note.checksum;  // Frees the arguments.
     if (step->entry != nullptr) shard_->log_.Remove(*step->entry);
     step->entry = &shard_->log_.Add(Letter({.caller = *step->callee,
                                             .target = actor_,
@@ -574,7 +580,7 @@ void Journal::HandOutAnswer(const Step& step, Wait&& wait) {
     if (step.note.is_effect) call.effects = {call.what + " (failed, perhaps halfway)"};
     unawaited = execution_->task_group().Add(*outcome.error(), std::move(call));
   }
-  HandOut(step.note.heard, kj::mv(wait.fulfiller), std::move(outcome), std::move(unawaited));
+  HandOut(step.note.heard, kj::mv(wait.fulfiller), std::move(outcome), std::move(unawaited), &step);
 }
 
 // Ends the open calls to shards that are lost: these answer no more, and nobody knows whether the
@@ -719,23 +725,29 @@ kj::Promise<Payload> Journal::Replay(const Step& step) {
   const uint32_t place = step.note.heard;
   // A direct read has returned without letting the run's other tasks go on, so its replay must do
   // the same.
-  if (place == kAtOnce && step.note.outcome == Ending::kResults && !heard_.contains(kAtOnce))
+  if (place == kAtOnce && step.note.outcome == Ending::kResults && !heard_.contains(kAtOnce) &&
+      !IsHeldBack(step))
     return step.outcome;
-  return InOrder(place, DecodeOutcome(step.note.outcome, step.outcome));
+  return InOrder(place, DecodeOutcome(step.note.outcome, step.outcome), &step);
 }
 
-kj::Promise<Payload> Journal::InOrder(uint32_t place, CallOutcome&& outcome) {
+kj::Promise<Payload> Journal::InOrder(uint32_t place, CallOutcome&& outcome, const Step* call) {
   Fulfiller<Payload> caller;
   auto answer = caller.MakePromise();
-  HandOut(place, kj::mv(caller), std::move(outcome));
+  HandOut(place, kj::mv(caller), std::move(outcome), {}, call);
   return answer;
 }
 
 void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome,
-                      TaskGroup::Note unawaited) {
+                      TaskGroup::Note unawaited, const Step* call) {
   heard_.emplace_hint(heard_.end(), place,
-                      Heard{kj::mv(fulfiller), std::move(outcome), std::move(unawaited)});
+                      Heard{kj::mv(fulfiller), std::move(outcome), std::move(unawaited), call});
   settle_next_.RequestBeforeLast();
+}
+
+bool Journal::IsHeldBack(const Step& call) {
+  return call.note.outcome == Ending::kResults && execution_ != nullptr &&
+         execution_->HoldsBack(call.callee->type, call.interface_id, call.method_id, call.outcome);
 }
 
 // Hands out the outcome with the lowest place. The next one follows only when the run has done all
@@ -744,10 +756,11 @@ void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcom
 void Journal::SettleNext() {
   if (heard_.empty() || refusal_) return;
   if (!pending_places_.empty() && *pending_places_.begin() < heard_.begin()->first) return;
+  if (const Step* call = heard_.begin()->second.call; call != nullptr && IsHeldBack(*call)) return;
   auto next = heard_.extract(heard_.begin());
   if (next.mapped().fulfiller.waiting() && next.key() != kAtOnce && next.key() != kAfterAll)
     last_place_ = next.key();
-  auto& [fulfiller, outcome, unawaited] = next.mapped();
+  auto& [fulfiller, outcome, unawaited, call] = next.mapped();
   if (kj::Exception* const error = outcome.error()) {
     fulfiller.Reject(kj::mv(*error), std::move(unawaited));
   } else {

@@ -30,7 +30,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/call_fingerprint.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -49,7 +49,7 @@ struct StepKey {
   ActorId callee;
   uint64_t interface_id = 0;
   uint16_t method_id = 0;
-  LazyChecksum checksum = {};  // Of the arguments.
+  CallFingerprint checksum = {};  // Of the arguments.
 };
 
 // An awaited call that travels as a letter.
@@ -98,6 +98,12 @@ class Journal : public std::enable_shared_from_this<Journal> {
     // Keeps the errors of effects until the run awaits them. For a call, the source is a
     // DeadLetter.
     virtual const TaskGroup& task_group() const = 0;
+    // Returns true if the run must not hear these results yet. It then hears no later outcome
+    // either, until the execution calls HandOutAgain().
+    virtual bool HoldsBack(uint64_t /*type*/, uint64_t /*interface_id*/, uint16_t /*method_id*/,
+                           const Payload& /*results*/) {
+      return false;
+    }
 
    protected:
     ~Execution() = default;
@@ -116,6 +122,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void Detach();
   // Ends the run, and deletes the record. Letters that have left still run.
   void Forget();
+  void HandOutAgain() { settle_next_.RequestBeforeLast(); }  // See Execution::HoldsBack().
 
   // True from when an effect leaves, unless its answer says that it has changed nothing.
   bool has_effects() const { return effects_ > 0; }
@@ -207,7 +214,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
     const ActorId* callee = nullptr;  // Points into the step's key in steps_.
     uint64_t interface_id = 0;
     uint16_t method_id = 0;
-    LazyChecksum checksum;  // Write() puts it into `note`.
+    CallFingerprint checksum;  // Write() puts it into `note`.
     Payload outcome;
     HeldLetter* entry = nullptr;  // The step in the shard's log, or null.
     bool unwritten = false;       // The log lacks its newest form, so it is in unwritten_.
@@ -231,7 +238,8 @@ class Journal : public std::enable_shared_from_this<Journal> {
   struct Heard {
     Fulfiller<Payload> fulfiller;
     CallOutcome outcome;
-    TaskGroup::Note unawaited;  // Of an error.
+    TaskGroup::Note unawaited;   // Of an error.
+    const Step* call = nullptr;  // Set if the execution may hold its results back.
   };
 
   // ---- For Journals
@@ -272,9 +280,10 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void NoteHeldBack(std::string what);
   void GoOn();
   kj::Promise<Payload> Replay(const Step& step);
-  kj::Promise<Payload> InOrder(uint32_t place, CallOutcome&& outcome);
+  kj::Promise<Payload> InOrder(uint32_t place, CallOutcome&& outcome, const Step* call = nullptr);
   void HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome,
-               TaskGroup::Note unawaited = {});
+               TaskGroup::Note unawaited = {}, const Step* call = nullptr);
+  bool IsHeldBack(const Step& call);
   void SettleNext();
 
   Journals* shard_;  // Null once the run has ended, or the shard no longer serves.

@@ -14,6 +14,9 @@
 
 namespace troupe {
 
+// A call with this number goes to a node with the newest schema of the type.
+inline constexpr uint64_t kToNewestSchema = UINT64_MAX;
+
 std::string PoolKey(uint64_t number = 0);
 
 // Returns true if the key begins with the reserved prefix.

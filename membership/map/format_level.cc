@@ -14,7 +14,7 @@ namespace troupe {
 namespace {
 
 // Level 1: troupe 1.0.
-constexpr uint32_t kNewestFormatLevel = 1;
+constexpr uint32_t kNewestFormatLevel = 2;
 
 std::atomic<uint32_t> newest_format_level = kNewestFormatLevel;
 

@@ -92,6 +92,39 @@ bool Names(const NodeEntry& node, uint64_t type) {
   return std::binary_search(node.types.begin(), node.types.end(), type);
 }
 
+// A rank has RankOf() of the outline, and in these bits one more than the number of fields and
+// enumerants that calls can contain. They are zero in the ranks that 1.0.0-rc.1 has computed.
+constexpr int kCallRankShift = 16;
+constexpr uint64_t kCallRankBits = uint64_t{0xffff} << kCallRankShift;
+
+uint64_t RankOfCalls(std::string_view outline) {
+  const OutlineParts parts = OutlineParts::Parse(outline);
+  std::vector<std::string> types;
+  for (const auto& [use, type] : parts.roots) {
+    if (use.starts_with("interface ")) types.push_back(type);
+  }
+  if (types.empty()) return 0;
+  uint64_t count = 1;
+  for (std::set<const OutlineParts::Declaration*> seen; !types.empty();) {
+    std::string type = std::move(types.back());
+    types.pop_back();
+    const auto* found = parts.Find(type.erase(0, type.find_first_not_of('*')));
+    if (found == nullptr || !seen.insert(found).second) continue;
+    count += found->items.size();
+    for (const auto& [number, item] : found->items)
+      types.insert(types.end(), item.types.begin(), item.types.end());
+  }
+  return std::min<uint64_t>(count, 0xffff) << kCallRankShift;
+}
+
+// A node that does not host the type is older than one that does.
+bool IsOlderRank(std::optional<uint64_t> one, std::optional<uint64_t> other) {
+  if (!one || !other) return one < other;
+  const bool both_count_calls = (*one & kCallRankBits) != 0 && (*other & kCallRankBits) != 0;
+  const uint64_t compared = both_count_calls ? UINT64_MAX : ~kCallRankBits;
+  return (*one & compared) < (*other & compared);
+}
+
 // Returns nothing if the node does not host the type.
 std::optional<uint64_t> SchemaRankAt(const NodeEntry& node, uint64_t type) {
   const auto at = std::ranges::lower_bound(node.types, type);
@@ -125,7 +158,8 @@ std::vector<uint64_t> IdsOf(const std::vector<HostedType>& types) {
 
 std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types) {
   std::vector<uint64_t> ranks;
-  for (const HostedType& type : types) ranks.push_back(RankOf(type.outline.text()));
+  for (const HostedType& type : types)
+    ranks.push_back(RankOf(type.outline.text()) | RankOfCalls(type.outline.text()));
   while (!ranks.empty() && ranks.back() == 0) ranks.pop_back();
   return ranks;
 }
@@ -133,8 +167,35 @@ std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types) {
 bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other) {
   if (node.schema_ranks == other.schema_ranks && node.types == other.types) return false;
   return std::ranges::any_of(node.types, [&](uint64_t type) {
-    return SchemaRankAt(node, type) < SchemaRankAt(other, type);
+    return IsOlderRank(SchemaRankAt(node, type), SchemaRankAt(other, type));
   });
+}
+
+const NodeEntry* FindNodeWithNewestSchema(const ClusterState& state, uint64_t type) {
+  const NodeEntry* best = nullptr;
+  bool differ = false;
+  for (const NodeEntry& node : state.nodes) {
+    const auto rank = SchemaRankAt(node, type);
+    if (node.state != NodeState::kUp || !rank) continue;
+    const bool is_newer = best != nullptr && IsOlderRank(SchemaRankAt(*best, type), rank);
+    differ |= is_newer || (best != nullptr && IsOlderRank(rank, SchemaRankAt(*best, type)));
+    if (best == nullptr || is_newer) best = &node;
+  }
+  return differ ? best : nullptr;
+}
+
+std::vector<uint64_t> OutdatedTypesOf(const ClusterState& state, std::string_view name) {
+  std::vector<uint64_t> outdated;
+  const auto node = std::ranges::find(state.nodes, name, &NodeEntry::name);
+  if (node == state.nodes.end()) return outdated;
+  for (const uint64_t type : node->types) {
+    const auto own = SchemaRankAt(*node, type);
+    const auto is_newer = [&](const NodeEntry& other) {
+      return other.state != NodeState::kLeft && IsOlderRank(own, SchemaRankAt(other, type));
+    };
+    if (std::ranges::any_of(state.nodes, is_newer)) outdated.push_back(type);
+  }
+  return outdated;
 }
 
 // The replica must not have an older schema of any other type, or else two nodes could pass the
@@ -148,7 +209,8 @@ ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t ty
     const NodeEntry* node = state.FindBoot(replica);
     if (node == nullptr || node->state != NodeState::kUp || state.IsBlocked(replica)) continue;
     if (replica_nodes.KeepsCrashing(replica)) continue;
-    if (SchemaRankAt(*node, type) > SchemaRankAt(*best, type) && !HasOlderSchema(*node, *primary))
+    if (IsOlderRank(SchemaRankAt(*best, type), SchemaRankAt(*node, type)) &&
+        !HasOlderSchema(*node, *primary))
       best = node;
   }
   return best == primary ? 0 : best->boot;

@@ -24,6 +24,12 @@ std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types);
 // Returns true if `node` has an older schema than `other` of some type that both host. It may then
 // be unable to run actors that `other` has saved (P6.8).
 bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other);
+// Returns a node that is up and has the newest schema of `type`. Returns null if all such nodes
+// have the same.
+const NodeEntry* FindNodeWithNewestSchema(const ClusterState& state, uint64_t type);
+// Returns the types of `node` of which another member has a newer schema. Members that are down
+// count, because they may come back.
+std::vector<uint64_t> OutdatedTypesOf(const ClusterState& state, std::string_view node);
 // Returns the in-sync replica that should take over a shard whose primary cannot run an actor of
 // `type`: the one with the newest schema of it. Returns 0 if none is newer than the primary.
 ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t type);

@@ -7,26 +7,32 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/declared_error.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/schemas/encode_schema.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
+#include "troupe/membership/map/hosted_types.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
 
 constexpr absl::Duration kSchemaLimit = absl::Seconds(10);
+constexpr uint64_t kHasWorkflowsInterface = 0xa36678774931e5b4;  // In workflows.capnp.
 
 // Returns a hash of the set of processes that host the type. It changes when such a node is added,
-// removed or restarted, because it covers their boot numbers, which are new at each start.
+// removed or restarted, because it covers their boot numbers, which are new at each start. It also
+// changes when the node with the newest schema goes down or comes up.
 uint64_t HashOfHostingNodes(uint64_t type, const ClusterState& map) {
   std::vector<Boot> boots;
   for (const NodeEntry& node : map.nodes) {
     if (std::ranges::binary_search(node.types, type)) boots.push_back(node.boot);
   }
-  return absl::HashOf(boots);
+  const NodeEntry* const newest = FindNodeWithNewestSchema(map, type);
+  return absl::HashOf(boots, newest == nullptr ? 0 : newest->boot);
 }
 
 }  // namespace
@@ -64,7 +70,8 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
     known_[type] = {schema, map->version, HashOfHostingNodes(type, *map)};
     return schema;
   };
-  if (registry_ != nullptr) {
+  const bool is_mixed = FindNodeWithNewestSchema(*map, type) != nullptr;
+  if (registry_ != nullptr && !is_mixed) {
     const ActorType* own = registry_->Find(type);
     const auto language = registry_->languages().find(type);
     if (own != nullptr) {
@@ -77,8 +84,8 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
     }
   }
   return origin_
-      ->Call({type, ""}, kActivationInterface, kSchemaMethod, EmptyResults(),
-             {.deadline = kSchemaLimit})
+      ->Call({type, is_mixed ? PoolKey(kToNewestSchema) : ""}, kActivationInterface, kSchemaMethod,
+             EmptyResults(), {.deadline = kSchemaLimit})
       .then(
           [keep](Payload&& payload) { return keep(std::make_shared<const TypeSchema>(payload)); });
 }
@@ -95,12 +102,37 @@ kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::
 kj::Promise<Payload> JsonCalls::Send(const TypeSchema::Method& method, const ActorId& actor,
                                      Payload params, SendOptions options) {
   if (!options.deadline) options.deadline = method.deadline;
-  return origin_->Call(actor, method.interface_id, method.id, std::move(params), options);
+  const SharedMap before = map_();
+  auto called = origin_->Call(actor, method.interface_id, method.id, std::move(params), options);
+  // A node with a newer schema may have joined meanwhile, and answered.
+  return called.then([this, type = actor.type, before](Payload&& results) -> kj::Promise<Payload> {
+    const SharedMap map = map_();
+    if (map == before || FindNodeWithNewestSchema(*map, type) == nullptr) return std::move(results);
+    return SchemaOf(type).then([results](SharedSchema) { return results; },
+                               [results](kj::Exception&&) { return results; });
+  });
+}
+
+const TypeSchema::Method& JsonCalls::NewestForm(const TypeSchema::Method& method) const {
+  for (const auto& [type, known] : known_) {
+    if (known.schema->Find(method.interface_id, method.id) == &method) return method;
+  }
+  for (const auto& [type, known] : known_) {
+    if (const auto* newer = known.schema->Find(method.interface_id, method.id)) return *newer;
+  }
+  return method;
 }
 
 std::string JsonCalls::ResultsOf(const TypeSchema::Method& method, Payload results) {
+  capnp::StructSchema schema = method.schema.getResultType();
+  if (const auto& newest = NewestForm(method);
+      &newest != &method && KnownFields(schema).FindUnknown(results))
+    schema = newest.schema.getResultType();
   IncomingMessage message(std::move(results), Share(origin_));
-  return ToJson(message.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()), *map_());
+  const auto root = message.root().getAs<capnp::DynamicStruct>(schema);
+  // The texts in the results of troupe's own methods may have been cut within a letter.
+  return method.interface_id == kHasWorkflowsInterface ? ToJson(root, *map_())
+                                                       : ResultsToJson(root, *map_());
 }
 
 std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Method& method,

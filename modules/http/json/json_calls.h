@@ -1,9 +1,9 @@
 // JsonCalls: calls actors with parameters and results in JSON, for programs that know the schemas
 // of the actors at run time only.
 //
-// For one event loop only. Gets the schema of a type from this program, if it hosts the type, else
-// from a node that hosts it. Keeps a schema until other processes host the type, because these may
-// have been built from a newer schema.
+// For one event loop only. Uses the newest schema of a type that any node has, so that it drops no
+// field during an update (docs/protocol.md P6.8). Keeps a schema until other processes host the
+// type.
 #pragma once
 
 #include <cstdint>
@@ -79,6 +79,9 @@ class JsonCalls {
     uint64_t map_version = 0;  // The newest map for which `nodes_hash` was computed.
     uint64_t nodes_hash = 0;   // Hash of the processes that host the type.
   };
+
+  // Returns the same method in the newest schema that was fetched, which may be `method` itself.
+  const TypeSchema::Method& NewestForm(const TypeSchema::Method& method) const;
 
   kj::Own<CallOrigin> origin_;
   kj::Function<SharedMap()> map_;

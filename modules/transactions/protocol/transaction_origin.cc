@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -85,8 +84,10 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   // after a failover, the call gets the same id. In any other attempt, it gets a different one.
   const uint64_t ordinal = ordinals_[{target, interface_id, method_id}]++;
   const Id128 id = DerivedId(id_, target, interface_id, method_id, ordinal);
-  const uint64_t checksum = ArgumentHash(interface_id, method_id, params);
-  if (!GoesOnAsBefore(id.lo + checksum)) return kj::NEVER_DONE;
+  const auto recorded =
+      GoesOnAsBefore(id, {interface_id, method_id, params, SchemaOfParams(options)});
+  if (!recorded) return kj::NEVER_DONE;
+  const uint64_t checksum = *recorded;
   ++calls_;
   members_.try_emplace(target);
   const bool first = !first_.has_value();
@@ -104,7 +105,9 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
               });
   auto known = sent.then([](Payload&& payload) { return DecodeTransactedAnswer(payload); });
   return HandToBody(known.then(
-      [this, target](TransactedAnswer&& said) { return OnAnswer(target, std::move(said)); },
+      [this, target, interface_id, method_id](TransactedAnswer&& said) {
+        return OnAnswer(target, interface_id, method_id, std::move(said));
+      },
       [this, first](kj::Exception&& e) -> kj::Promise<Payload> {
         if (unknown_ == nullptr) unknown_ = kj::cp(e);
         if (first) first_answers_->reject(kj::cp(e));
@@ -127,12 +130,15 @@ kj::Promise<Payload> TransactionOrigin::HandToBody(kj::Promise<Payload> answer) 
   return ReportIfCutShort(promised.attach(kj::addRef(*this)));
 }
 
-bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {
+std::optional<uint64_t> TransactionOrigin::GoesOnAsBefore(Id128 id, const CallFingerprint& next) {
   const Id128 place{id_.hi + 1, id_.lo + calls_};
-  if (scope_->RecallOrNote(place, next).value_or(next) == next || scope_->AcceptsRecordedCalls())
-    return true;
+  const uint64_t fresh = next.AtLevel(scope_->format_level());
+  const uint64_t recorded =
+      scope_->RecallOrNote(place, id.lo + fresh).value_or(id.lo + fresh) - id.lo;
+  if (recorded == fresh || next.Matches(recorded)) return recorded;
+  if (scope_->AcceptsRecordedCalls()) return fresh;
   Lose("its body has gone another way than before its method ran again");
-  return false;
+  return std::nullopt;
 }
 
 SendOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
@@ -153,7 +159,8 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
   return scope_->Call(target, kActivationInterface, kTransactedMethod, Encode(call), options);
 }
 
-kj::Promise<Payload> TransactionOrigin::OnAnswer(const ActorId& target, TransactedAnswer answer) {
+kj::Promise<Payload> TransactionOrigin::OnAnswer(const ActorId& target, uint64_t interface_id,
+                                                 uint16_t method_id, TransactedAnswer answer) {
   if (const auto* conflict = std::get_if<TransactedAnswer::Conflict>(&answer.body)) {
     Lose(conflict->holder);
     return kj::NEVER_DONE;
@@ -170,7 +177,8 @@ kj::Promise<Payload> TransactionOrigin::OnAnswer(const ActorId& target, Transact
   }
   grant = done.grant;
   if (target == *first_) first_answers_->fulfill();
-  if (auto* results = std::get_if<Payload>(&done.outcome)) return std::move(*results);
+  if (auto* results = std::get_if<Payload>(&done.outcome))
+    return scope_->WhenKnown(target, interface_id, method_id, std::move(*results));
   auto& error = std::get<kj::Exception>(done.outcome);
   // troupe has undone the call for lack of room. That is a refusal, and no error of its method.
   const ErrorCode code = ErrorCodeOf(error);

@@ -12,6 +12,7 @@
 #include <tuple>
 
 #include "kj/async.h"
+#include "troupe/actors/calls/call_fingerprint.h"
 #include "troupe/runtime/recycled_promise.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/transactions/transaction.h"
@@ -46,7 +47,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   bool has_participants() const { return first_.has_value(); }
   // Returns false, and loses the run, if an earlier execution of the method has made more calls.
   // The participants would commit those, too.
-  bool EndsAsBefore() { return GoesOnAsBefore(0); }
+  bool EndsAsBefore() { return GoesOnAsBefore({}, 0).has_value(); }
   // Commits the run. Must be called when all calls are answered. Rejects if the outcome is not
   // known.
   kj::Promise<CommitReply> Commit();
@@ -66,8 +67,10 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   kj::Promise<Payload> HandToBody(kj::Promise<Payload> answer);
   kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id, uint64_t checksum,
                             absl::Time deadline, CallMetadata metadata);
-  kj::Promise<Payload> OnAnswer(const ActorId& target, TransactedAnswer answer);
-  bool GoesOnAsBefore(uint64_t next);  // `next` is a hash of the next call.
+  kj::Promise<Payload> OnAnswer(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                                TransactedAnswer answer);
+  // Returns the form of `next` that is recorded, or nothing if the run is lost.
+  std::optional<uint64_t> GoesOnAsBefore(Id128 id, const CallFingerprint& next);
   void Lose(std::string why);
   kj::Promise<void> ReleaseAt(const ActorId& actor);
   kj::Promise<void> ReleaseOthers();

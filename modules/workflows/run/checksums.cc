@@ -1,5 +1,6 @@
 #include "troupe/workflows/run/checksums.h"
 
+#include "troupe/actors/calls/call_fingerprint.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/ref.h"
@@ -7,7 +8,7 @@
 namespace troupe::workflows {
 namespace {
 
-// All these return 0 for what is empty.
+// These are the sums of format level 1. All return 0 for what is empty.
 
 uint64_t SumOfBytes(kj::ArrayPtr<const kj::byte> bytes) {
   while (bytes.size() > 0 && bytes.back() == 0) bytes = bytes.slice(0, bytes.size() - 1);
@@ -48,10 +49,16 @@ uint64_t Checksum(uint64_t seed, std::string_view bytes) {
   return SipHash24(seed, 0, {reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()});
 }
 
-uint64_t ChecksumOfCall(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
-                        capnp::AnyStruct::Reader params) {
-  return Checksum(SumOf(params),
-                  ToBigEndian(callee.type) + ToBigEndian(interface_id + method_id) + callee.key);
+uint64_t CallChecksum::AtLevel(uint32_t format_level) const {
+  const uint64_t of_params = format_level < kLevelOfFingerprints
+                                 ? SumOf(params_)
+                                 : FingerprintOf(interface_id_, method_id_, params_, schema_);
+  return Checksum(
+      of_params, ToBigEndian(callee_.type) + ToBigEndian(interface_id_ + method_id_) + callee_.key);
+}
+
+bool CallChecksum::Matches(uint64_t stored) const {
+  return stored == AtLevel(kLevelOfFingerprints) || stored == AtLevel(1);
 }
 
 }  // namespace troupe::workflows

@@ -3,6 +3,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/generated.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/workflows/generated.h"
@@ -106,11 +107,14 @@ WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t metho
   if (id.empty() || id.size() > kWorkflowNameBytesMax || id.find('\0') != id.npos)
     Refuse(part, id,
            absl::StrCat(": expected an id of 1 to ", kWorkflowNameBytesMax, " bytes of text"));
-  const uint64_t checksum = ChecksumOfCall({}, interface_id, method_id, params);
+  const MethodInfo* const method = part.actor.self.type.FindMethod(interface_id, method_id);
+  const CallChecksum checksum({}, interface_id, method_id, params,
+                              method ? std::optional(method->params->schema()) : std::nullopt);
   if (const auto known = part.histories.Find(id)) {
     std::string run = known->NameOfRun();
     if (!known->ended() || run != ended_run) {
-      if (known->checksum == checksum) return {.run = std::move(run), .ended = known->ended()};
+      if (checksum.Matches(known->checksum))
+        return {.run = std::move(run), .ended = known->ended()};
       Refuse(part, id, " was started before with other arguments: choose another id",
              kWorkflowIdTaken);
     }
@@ -126,7 +130,7 @@ WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t metho
   Record record{{.run = part.actor.self.host.RandomId(),
                  .parent = parent ? parent->first.run.lo : 0,
                  .interface_id = interface_id,
-                 .checksum = checksum,
+                 .checksum = checksum.AtLevel(part.actor.self.worker.map().format_level),
                  .started = absl::ToUnixNanos(part.actor.WallNow()),
                  .method_id = method_id}};
   part.Add(id, record, std::move(start));

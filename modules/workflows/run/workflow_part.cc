@@ -3,8 +3,10 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/dead_compensation.h"
@@ -192,6 +194,20 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
 void WorkflowPart::OnTurnEnd(Next) {
   const auto found = turn_ ? executions_.find(*turn_) : executions_.end();
   if (found != executions_.end() && found->second.abort()) Throw(*found->second.abort());
+}
+
+// A workflow that needs a newer program is not stuck. It is tried again like one that was refused.
+void WorkflowPart::RequireKnownParams(const MethodInfo& method, std::string_view message) {
+  const std::string why = HoldNewerParams(actor.self, method, Payload::Own(CopyWords(message)));
+  if (!why.empty()) Throw(Overloaded("it waits for a newer program: " + why));
+}
+
+void WorkflowPart::RequireKnownResults(uint64_t type, uint64_t interface_id, uint16_t method_id,
+                                       std::string_view message) {
+  if (!IsOutdated(actor.self, type)) return;
+  const std::string why = HoldNewerResults(actor.self, {type, interface_id, method_id},
+                                           Payload::Own(CopyWords(message)));
+  if (!why.empty()) Throw(Overloaded("it waits for a newer program: " + why));
 }
 
 // The turn was undone. Decides when the workflow is tried again (W2).

@@ -75,6 +75,10 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   void NoteFailing(const std::string& id, uint32_t number, const Step& step,
                    absl::Time until) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
+  uint32_t format_level() const override { return actor.self.worker.map().format_level; }
+  void RequireKnownParams(const MethodInfo& method, std::string_view message) override;
+  void RequireKnownResults(uint64_t type, uint64_t interface_id, uint16_t method_id,
+                           std::string_view message) override;
   kj::Promise<void> StepsAreSafe() override { return actor.kept.EarlierSafe(); }
   void OnAttemptEnd(const std::string& id) override;
 

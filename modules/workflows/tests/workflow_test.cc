@@ -709,13 +709,13 @@ TEST(Step, CapturesOnlyByValue) {
 }
 static_assert(!std::derived_from<Cancelled, std::exception>);
 
-TEST(ChecksumOfCall, StaysIfTheMethodGetsAFurtherParameter) {
+TEST(CallChecksum, OfLevelOneStaysIfTheMethodGetsAFurtherParameter) {
   const auto checksum = [](uint16_t size, const char* text) {
     capnp::MallocMessageBuilder message;
     auto params = message.getRoot<capnp::AnyPointer>().initAsAnyStruct(size, size);
     params.getPointerSection()[size - 1].setAs<capnp::Text>("");
     params.getPointerSection()[0].setAs<capnp::Text>(text);
-    return workflows::ChecksumOfCall({1, "a"}, 1, 0, params.asReader());
+    return workflows::CallChecksum({1, "a"}, 1, 0, params.asReader(), std::nullopt).AtLevel(1);
   };
   EXPECT_EQ(checksum(1, "x"), checksum(2, "x"));
   EXPECT_NE(checksum(1, "x"), checksum(1, "y"));
