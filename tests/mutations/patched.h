@@ -165,5 +165,7 @@ inline constexpr Mutation kRingUndecided{"ring_undecided", "P6.15"};
 inline constexpr Mutation kNoticeOutsideBatch{"notice_outside_batch", "P6.16"};
 // A notice that belongs to an earlier watch ends the present watch of the same actor.
 inline constexpr Mutation kAnyWatchEnds{"any_watch_ends", "P6.16"};
+// A shard runs its restored actors although the cluster is held.
+inline constexpr Mutation kHoldIgnored{"hold_ignored", "P6.33"};
 
 }  // namespace troupe

@@ -201,6 +201,7 @@ inline std::vector<BrokenRule> AllMutations() {
       {&kSnapshotInParts, FoundBy::kModel, "ExposedChanges.ThatReachALearnerOneByOneAreFoundOut"},
       {&kRetryOvertaken, FoundBy::kModel, "LocalCallTest.AOneWayCallThatOvertakesARetryIsFoundOut"},
       {&kCutNotHeld, FoundBy::kModel, "BackupTest.WhoseCutIsNotHeldIsFoundOut"},
+      {&kHoldIgnored, FoundBy::kModel, "BackupTest.WhoseHoldIsIgnoredIsFoundOut"},
       {&kColdTakenForAbsent, FoundBy::kTrial, "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut", "",
        StateChoice::kOnDisk},
   };

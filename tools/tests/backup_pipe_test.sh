@@ -73,7 +73,7 @@ start 4
 until_true healthy 1
 head -c -1 "$work/piped" | fails_with "the standard input is damaged or incomplete" troupe restore -
 echo | fails_with "cannot keep the backup in $work/none" troupe restore - --temp-dir "$work/none"
-troupe restore - --temp-dir "$work" < <(cat "$work/piped") 2>"$work/restore.log"
+troupe restore - --release-as-service --temp-dir "$work" < <(cat "$work/piped") 2>"$work/restore.log"
 grep 'restoring actors' "$work/restore.log"
 for file in "${files[@]}"; do troupe files get "$file" - | cmp - "$work/$file"; done
 fails_with "add --yes" troupe restore - <"$work/piped"

@@ -57,6 +57,22 @@ grep -q "this cluster is in use: .* add --yes" "$work/refused"
 "$command" restore "$first" --yes --nodes "$seeds" >/dev/null 2>&1 || true  # Others have changed.
 [[ $("$command" actors count Account --nodes "$seeds") == "$accounts" ]]
 
+# The cluster is held now. It can be read, but not written, until it is released.
+fails() { ! "$command" "${@:2}" --nodes "$seeds" 2>"$work/refused" && grep -qF -e "$1" "$work/refused"; }
+[[ $("$command" status --nodes "$seeds" --json) == *'"held":true'* ]]
+call Account/4 balance
+fails 'until an operator runs `troupe release`' call Account/4 deposit '{"amount": 1}'
+fails 'until an operator runs `troupe release`' actors rm Account/4
+fails 'waits for `troupe release`' restore "$first"
+fails 'expected either --as-service or --as-copy' release
+fails 'names or addresses of hosts' release --as-copy --allow https://pay.example/
+"$command" release --as-copy --allow Pay.example:8443 --nodes "$seeds" | grep 'only pay.example:8443'
+call Account/4 deposit '{"amount": 1}'
+[[ $("$command" status --nodes "$seeds") == *'This cluster is a copy'* ]]
+fails 'a copy never becomes the service' release --as-service
+"$command" backup "$work/copy" --nodes "$seeds"
+fails 'the backup is that of a copy' restore "$work/copy" --yes --release-as-service
+
 # total BACKUP PORT: restores a backup into a new cluster, and sets `sum` to the sum of all accounts.
 # Do not call it in a subshell, or nobody ends the new node.
 total() {
@@ -65,7 +81,7 @@ total() {
   "$program" --name "m$2" --listen "$node" --shards 7 >"$work/m$2.log" 2>&1 &
   pids+=($!)
   until grep -q ' ready ' "$work/m$2.log"; do sleep 0.1; done
-  "$command" restore "$1" --nodes "$node" >&2
+  "$command" restore "$1" --release-as-service --nodes "$node" >&2
   # The backup may contain deposits that were sent as one-way calls and had not arrived. The
   # restored cluster delivers them soon.
   sleep 0.5

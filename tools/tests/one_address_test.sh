@@ -90,5 +90,5 @@ says FIX doctor
 ! grep ^ok said || false
 for i in 4 5; do behind supervise "$i" --join 127.0.0.1:7104,127.0.0.1:7105 --expect 2; done
 until_true says '"healthy":true,"nodes_up":2' status --json
-troupe restore backup
+troupe restore backup --release-as-service
 troupe files get large - | cmp - large

@@ -48,7 +48,7 @@ balance_is SavingsAccount 100
 "$command" backup "$work/renamed" --nodes "$node"
 for backup in first renamed; do
   start "new-$backup" env VERSION=renamed "$later"
-  "$command" restore "$work/$backup" --nodes "$node"
+  "$command" restore "$work/$backup" --release-as-service --nodes "$node"
   balance_is SavingsAccount 100
 done
 
@@ -60,5 +60,6 @@ start disk env VERSION=other "$later" --retire SavingsAccount
 start new2 env VERSION=other "$later"
 refused 'add --without Savings' "$command" restore "$work/first" --nodes "$node"
 "$command" restore "$work/first" --without Savings --nodes "$node"
-"$command" restore "$work/retired" --nodes "$node" | grep 'left out the actors of SavingsAccount'
+"$command" restore "$work/retired" --release-as-service --nodes "$node" |
+  grep 'left out the actors of SavingsAccount'
 balance_is Deposits 7

@@ -1,6 +1,12 @@
 # Never runs by itself. It is the template for a job that restores the newest backup into a new cluster:
 #
 #   kubectl create job restore --from cronjob/troupe-restore
+#
+# The cluster is then held, and the job's log says what will happen when you release it:
+#
+#   kubectl exec troupe-0 -- troupe release --as-service   # Or --as-copy.
+#
+# The nodes are not ready during a restore, so the job uses the service that also has such nodes.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -4,6 +4,7 @@
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/service_budget.h"
 
 namespace troupe {
 
@@ -226,6 +227,9 @@ Task<void> BlobStore::ExpireForEver() {
     while (!expiries_.empty() && expiries_.begin()->first <= host_.clock().Now()) {
       const Id128 id = expiries_.extract(expiries_.begin()).value().second;
       Replica& replica = replicas_.at(id);
+      // Nothing expires while a restored cluster is held.
+      if (const auto& copy = ServiceBudget::Of(host_).copy; copy && copy->is_held)
+        replica.read_at = host_.clock().Now();
       replica.expires_at = BlobExpiry(replica.info, replica.read_at);
       if (replica.expires_at > host_.clock().Now()) {
         expiries_.emplace(replica.expires_at, id);

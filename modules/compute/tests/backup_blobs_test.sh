@@ -85,7 +85,7 @@ fails_with "is not one of an operator" as client restore "$work/backup"
 mv "$(large_blob -print -fprint "$work/path")" "$work/away"
 fails_with "is missing or damaged: the backup lacks this blob" as admin restore "$work/backup"
 mv "$work/away" "$(<"$work/path")"
-as admin restore "$work/backup"
+as admin restore "$work/backup" --release-as-service
 files get large - | cmp - "$work/large"
 [[ $(files get note -) == "version "[1-9]* ]]
 

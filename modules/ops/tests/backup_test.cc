@@ -130,6 +130,24 @@ class BackupTest : public ClusterFixture {
       return AllCoins() != 0;
     }));
   }
+  // Holds a method that waits for a coin to arrive, through reads and a failover.
+  int64_t CoinsMovedInAHold() {
+    tasks_.add(At("giver").Give("slow", 1000));
+    cluster_->Run(absl::Milliseconds(100));
+    BackUp();
+    StartAnother();
+    backup_.Restore(*cluster_, *client_);
+    const auto moved = [this] { return Coins("slow") - Coins("giver"); };
+    int64_t in_hold = moved();
+    cluster_->Kill("a");
+    cluster_->Run(absl::Seconds(40));
+    in_hold += moved();
+    cluster_->Await(ClusterHold(*client_).ReleaseAsService());
+    cluster_->Run(absl::Seconds(2));
+    EXPECT_EQ(Coins("slow"), 1);
+    EXPECT_EQ(Coins("giver"), -1);
+    return in_hold;
+  }
   // Stops and starts the nodes in turn, with 3 s in between.
   void RestartNodes(int restarts) {
     for (int i = 0; i < restarts; ++i) {
@@ -317,6 +335,42 @@ TEST_P(BackupTest, ThatIsRestoredAgainReplaysNoOpenMethod) {
   cluster_->Run(absl::Seconds(3));
   EXPECT_EQ(Coins("slow"), 1);
   EXPECT_EQ(Coins("giver"), 0);
+}
+
+TEST_P(BackupTest, IsHeldUntilItIsReleased) { EXPECT_EQ(CoinsMovedInAHold(), 0); }
+
+TEST_P(BackupTest, WhoseHoldIsIgnoredIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  const Mutating mutating(kHoldIgnored);
+  EXPECT_GT(CoinsMovedInAHold(), 0);
+}
+
+TEST_P(BackupTest, ThatIsHeldRefusesWritesWithTheReason) {
+  cluster_->Await(At("x").Add(5, 0));
+  BackUp();
+  StartAnother();
+  backup_.Restore(*cluster_, *client_);
+  const auto refusal = kj::runCatchingExceptions([&] { cluster_->Await(At("x").Add(1, 0)); });
+  EXPECT_EQ(ErrorCodeOf(KJ_ASSERT_NONNULL(refusal)), ErrorCode::kHeld);
+  EXPECT_EQ(Coins("x"), 5);
+  cluster_->Await(ClusterHold(*client_).ReleaseAsService());
+  EXPECT_EQ(cluster_->Await(At("x").Add(1, 0)), 6);
+  ClusterHold hold(*client_);
+  EXPECT_THAT(ErrorOf(hold.ReleaseAsCopy({}).AsPromise().ignoreResult()),
+              HasSubstr("cannot become a copy"));
+}
+
+TEST_P(BackupTest, KeepsItsTransactionsWholeThroughALongHold) {
+  Trade([this](std::string from, std::string to) -> kj::Promise<void> {
+    return Transact(*client_, [=](Transaction& tx) { return MoveCoin(tx, from, to); });
+  });
+  cluster_->Run(absl::Milliseconds(50));
+  BackUp();
+  StartAnother();
+  backup_.Restore(*cluster_, *client_);
+  cluster_->Run(absl::Minutes(2));
+  cluster_->Await(ClusterHold(*client_).ReleaseAsService());
+  EXPECT_EQ(AllCoins(), 0);
 }
 
 TEST_P(BackupTest, WhoseRestoreIsGivenUpMeanwhileSaysSo) {

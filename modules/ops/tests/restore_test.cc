@@ -3,6 +3,8 @@
 #include "seeds.h"
 #include "topic_fixture.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/actors/module.h"
+#include "troupe/actors/node_extension.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/patterns/topics/topic_reader.h"
@@ -11,6 +13,16 @@ namespace troupe {
 namespace {
 
 using ::testing::HasSubstr;
+
+// Gives a test the node that has started last.
+class NodeProbe final : public Module {
+ public:
+  static inline NodeSelf* node = nullptr;
+  std::unique_ptr<NodeExtension> Extend(NodeSelf& self) const override {
+    node = &self;
+    return nullptr;
+  }
+};
 
 class RestoreTest : public TopicTest {
  protected:
@@ -181,6 +193,19 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   cluster_->Await(ClusterRestore::GiveUp(*client_));
   Release();
   ExpectEachItemOnce();
+}
+
+TEST_P(RestoreTest, LeavesTheNodesUnreadyOnlyWhileItIsUnfinished) {
+  registry_.With<NodeProbe>();
+  BeginWithReaders();
+  BackUpAndStartAnew();
+  EXPECT_EQ(NodeProbe::node->WhyNotReady(), "");
+  Interrupt();
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(NodeProbe::node->WhyNotReady(), HasSubstr("was interrupted"));
+  backup_.Restore(*cluster_, *client_);
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(NodeProbe::node->WhyNotReady(), "");
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RestoreTest, ::testing::ValuesIn(SeedsOr(1, 4)));

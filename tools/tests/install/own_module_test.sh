@@ -37,5 +37,5 @@ for key in {a..i}; do soon shows "$key" "lasting;"; done
 nodes=$host:7104
 start 4
 soon whole 1
-"$command" restore "$work/backup" --nodes "$nodes"
+"$command" restore "$work/backup" --release-as-service --nodes "$nodes"
 for key in {a..i}; do shows "$key" "lasting;"; done

@@ -63,7 +63,7 @@ sleep 5
 newest=store:backups/shop/$(tail -n 1 <<<"$good")
 rclone cat "$newest" | troupe backup --verify -
 start 2
-rclone cat "$newest" | troupe restore - --nodes "$node"
+rclone cat "$newest" | troupe restore - --release-as-service --nodes "$node"
 troupe files get large - --nodes "$node" | cmp - "$work/large"
 [[ $(troupe files get note - --nodes "$node") == 3 ]]
 echo "backed up into S3, pruned and restored"

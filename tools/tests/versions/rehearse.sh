@@ -109,6 +109,7 @@ if ((new_level > old_level)); then
   refused "but the cluster only $old_level" "$new/troupe" restore "$work/after"
 fi
 "$old/troupe" restore "$work/before" &>"$work/restore.log"
+((old_level == 1)) || "$old/troupe" release --as-service >>"$work/restore.log"
 check "$old" first
 for version in old new; do keeper "$old" audit $version >/dev/null; done
 say "no call has failed, and none was lost"

@@ -116,7 +116,7 @@ for archive in "$here"/released/cluster/*.tar.xz; do
   # The backup is from before the decided transaction.
   "$bin/$program" --provider "$work/provider" --check-backup "$work/backups" >"$work/check.log"
   start_nodes --faulty
-  troupe restore "$work/backups" &>"$work/restore.log"
+  troupe restore "$work/backups" --release-as-service &>"$work/restore.log"
   finish 0
   echo "the open work of the cluster of $(basename "$archive" .tar.xz) has ended correctly"
 done

@@ -24,7 +24,7 @@ for archive in "$here"/released/*.tar.xz; do
   "$bin/troupe-test-keeper" --check-backup "$work/backups" >"$work/check.log"
   start "$bin" n1
   await_health "$bin"
-  "$bin/troupe" restore "$work/backups" &>"$work/restore.log"
+  "$bin/troupe" restore "$work/backups" --release-as-service &>"$work/restore.log"
   check_all
   echo "the data directory and the backups of $(basename "$archive" .tar.xz) are understood"
 done
