@@ -9,6 +9,7 @@
 #include "troupe/compute/node/keeper_notice.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/compute/teams/team_service.h"
+#include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host_inbox.h"
 #include "troupe/runtime/tasks.h"
@@ -31,6 +32,7 @@ class ComputeNode::Services final : public BlobBackend {
         machine, host, client, self.node, self.boot, std::move(map), {ref(thread), options, this},
         limits_};
     loop_ = &loop;
+    ServiceBudget::Of(host).copy = Restoration::Of(*loop.map).LimitsOutside();
     KJ_DEFER(tasks_ = nullptr; bags_ = nullptr; teams_ = nullptr; blobs_ = nullptr);
     blobs_ = StartBlobService(loop);
     teams_ = StartTeamService(loop, functions.teams);
@@ -48,6 +50,7 @@ class ComputeNode::Services final : public BlobBackend {
   }
 
   void OnMap(SharedMap map) {
+    ServiceBudget::Of(loop_->host).copy = Restoration::Of(*map).LimitsOutside();
     loop_->map = std::move(map);
     for (NodeService* service : all()) service->OnMap();
   }
