@@ -79,6 +79,15 @@ annotation bigint @0xd3b8e61f7a4c9029 (field, param) :Void;
 # which a `number` would round. With this annotation, the 64-bit integers of the field are `bigint`s,
 # and have their whole range. Use it for ids and hashes. It changes neither the wire nor JSON.
 
+annotation renamed @0xd3b8e61f7a4c902c (field, param, method, enumerant, group, union) :Text;
+# Says that this had another name before, and still means the same. Without it, a node refuses a new
+# name for an old number. See docs/guide/schemas.md.
+
+annotation jsonName @0xd3b8e61f7a4c902a (field, enumerant, group, union) :Text;
+annotation snakeCase @0xd3b8e61f7a4c902b (struct) :Void;
+# These give names for the JSON of a web service (troupe/json/json.h). With snakeCase, `paidAt` is
+# written as "paid_at", also in the structs and enums within. Calls by HTTP ignore both.
+
 annotation cppClass @0xd3b8e61f7a4c9027 (struct) :CppClass;
 # Generated code uses an existing class for such a struct, and makes no `Value`. The class needs a
 # default constructor, operator==, `static Class Read(Reader)` and `void Write(Builder) const`.

@@ -2,5 +2,6 @@ troupe_layer(membership DEPENDS troupe::rpc
   ROOMS map gossip register . links voting evidence joining service
   COLD gossip register links voting evidence joining service
   CODECS cluster.capnp control.capnp gossip.capnp register.capnp
-  MODULE_HEADERS membership.h map/cluster_state.h map/format_level.h map/placement.h
+  MODULE_HEADERS membership.h map/cluster_state.h map/format_level.h
+    map/hosted_types.h map/placement.h
     map/restoration.h)

@@ -1,3 +1,3 @@
-troupe_module(all MODULES dashboard disk fetch http metrics ops patterns permissions
+troupe_module(all MODULES dashboard disk fetch http json metrics ops patterns permissions
   presence public_port queries reminders state_map transactions watches workflows)
 target_link_options(troupe_all INTERFACE -Wl,--undefined=troupe_all_modules)

@@ -12,8 +12,8 @@ troupe_module(ops MODULES fetch metrics ROOMS . backup check config load spans s
     actors/state/actor_rows.h actors/state/restored_rows.h actors/worker/local_shards.h
     actors/worker/top_entry.h actors/worker/worker.h actors/worker/worker_extension.h
     actors/worker/worker_self.h membership/cluster.codec.h membership/map/balance.h
-    membership/map/hosted_types.h membership/map/limits.h membership/map/outline.h
-    membership/map/plan.h membership/map/stored_types.h rpc/link_pool.h runtime/deferred.h
-    runtime/machine_figures.h runtime/os/child_process.h runtime/os/crc32c.h runtime/program_build.h
-    runtime/thread_name.h runtime/tls/certificate_notices.h)
+    membership/map/limits.h membership/map/outline.h membership/map/plan.h
+    membership/map/stored_types.h rpc/link_pool.h runtime/deferred.h runtime/machine_figures.h
+    runtime/os/child_process.h runtime/os/crc32c.h runtime/program_build.h runtime/thread_name.h
+    runtime/tls/certificate_notices.h)
 target_include_directories(troupe_ops SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_DIR})

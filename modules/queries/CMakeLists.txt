@@ -3,5 +3,5 @@ troupe_module(queries ROOMS . client shard
   MODULE_HEADERS client/from_node.h
   PRIVATE_INCLUDES actors/activation/framework_methods.h actors/calls/call.h
     actors/calls/interception.h actors/calls/part_method.h actors/repair.capnp.h
-    actors/schemas/value_form.h actors/worker/local_shards.h actors/worker/top_entry.h
-    actors/worker/worker.h actors/worker/worker_extension.h actors/worker/worker_self.h)
+    actors/worker/local_shards.h actors/worker/top_entry.h actors/worker/worker.h
+    actors/worker/worker_extension.h actors/worker/worker_self.h)

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/who_calls.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -213,11 +214,13 @@ bool TopicFeed::Learn(const Known& when_asked, const TopicPage& page) {
   return true;
 }
 
-// Readers miss a message that only newer programs know, or that does not fit its method.
+// Readers miss a message whose method or fields only newer programs know, or that does not fit its
+// method.
 MessageCache::Message TopicFeed::Convert(const TopicMessage& message) {
   const auto* method = language_->Find(message.interface_id, message.method_id);
   const SharedMap map = shared_.calls.map();
   if (method == nullptr || map == nullptr) return {};
+  if (KnownFields(method->schema.getParamType()).FindUnknown(message.params)) return {};
   try {
     IncomingMessage params(message.params, shared_.calls.origin());
     std::string json =

@@ -1,7 +1,7 @@
 #include "troupe/http/json/json_listing.h"
 
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 
 namespace troupe {
 

@@ -2,8 +2,8 @@
 #include "capnp/message.h"
 #include "forms.capnp.h"
 #include "fuzz.h"
-#include "troupe/http/json/json_document.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_document.h"
+#include "troupe/json/json_message.h"
 
 namespace troupe {
 namespace {

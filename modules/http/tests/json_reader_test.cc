@@ -10,8 +10,8 @@
 #include "capnp/message.h"
 #include "capnp/schema.capnp.h"
 #include "forms.capnp.h"
-#include "troupe/http/json/json_document.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_document.h"
+#include "troupe/json/json_message.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/random.h"
@@ -64,6 +64,20 @@ void ExpectRefusal(const std::string& json, const char* words) {
   const auto error =
       kj::runCatchingExceptions([&] { FromJson(json, message.initRoot<Root>(), {}, {}); });
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(error)), testing::HasSubstr(words));
+}
+
+TEST(JsonSyntax, ALargeTextOfTheWrongShapeIsRefusedAtItsStart) {
+  std::string json = R"({"uint64": [)";
+  for (int i = 0; i < 1'000'000; ++i) json += "0,";
+  ExpectRefusal<capnp::schema::Value>(json + "this is never read", "expected a whole number");
+}
+
+TEST(JsonResults, ATextThatIsNotUtf8IsAnErrorForACallerAndSpelledOutForOthers) {
+  capnp::MallocMessageBuilder message;
+  auto value = message.initRoot<capnp::schema::Value>();
+  value.setText("Zo\xc3");
+  EXPECT_EQ(ToJson(value.asReader(), {}), R"({"text":"Zo\\xc3"})");
+  EXPECT_THROW(ResultsToJson(value.asReader(), {}), Error);
 }
 
 TEST(JsonSyntax, AnErrorSaysWhereAndWhatButQuotesNothing) {

@@ -1,4 +1,4 @@
-// ToJson(), which json_message.h declares.
+// The functions of json_message.h and json.h that write JSON.
 //
 // The writer appends to one string while it walks the message, and needs no JSON library. Cap'n
 // Proto's limit on the nesting of a message bounds its recursion.
@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "capnp/message.h"
 #include "capnp/schema.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/names/actor_name.h"
@@ -16,8 +17,12 @@
 #include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json.h"
+#include "troupe/json/json_message.h"
+#include "troupe/json/service_names.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -26,30 +31,65 @@ constexpr int64_t kExactInteger = int64_t{1} << 53;  // Above this, JavaScript r
 
 class JsonWriter {
  public:
-  enum class Secrets : uint8_t { kShown, kHidden };
+  enum class For : uint8_t { kReader, kOperator, kCaller, kService };
 
-  JsonWriter(const ClusterState& map, Secrets secrets, std::string& out)
-      : map_(map), secrets_(secrets), out_(out) {}
+  JsonWriter(const ClusterState& map, For whom) : map_(map), for_(whom) {}
 
+  std::string WriteRoot(capnp::DynamicStruct::Reader value) && {
+    WriteFields(value);
+    return std::move(out_);
+  }
+
+ private:
   void WriteFields(capnp::DynamicStruct::Reader value) {
+    const NameStyle outer = style_;
+    if (for_ == For::kService)
+      style_ = StyleWithin(value.getSchema().getProto().getAnnotations(), outer);
     out_ += '{';
-    bool first = true;
+    const size_t first = out_.size();
     auto add = [&](capnp::StructSchema::Field field) {
-      if (!first) out_ += ',';
-      first = false;
-      absl::StrAppend(&out_, "\"", field.getProto().getName().cStr(), "\":");
-      if (secrets_ == Secrets::kHidden && IsSecret(field)) {
+      if (for_ == For::kService && IsAbsent(value, field)) return;
+      if (out_.size() > first) out_ += ',';
+      WriteName(field.getProto());
+      out_ += ':';
+      if (for_ == For::kOperator && IsSecret(field)) {
         out_ += QuotedJson(kHiddenSecret);
       } else {
+        const char* const outer_field = std::exchange(field_, field.getProto().getName().cStr());
         WriteField(value, field);
+        field_ = outer_field;
       }
     };
     for (auto field : value.getSchema().getNonUnionFields()) add(field);
     KJ_IF_MAYBE (member, value.which()) add(*member);
     out_ += '}';
+    style_ = outer;
   }
 
- private:
+  static bool IsAbsent(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
+    return FormOf(field.getType()) == ValueForm::kOptional &&
+           !ReadOptional(value.get(field).as<capnp::DynamicStruct>());
+  }
+
+  // Takes a field or an enumerant.
+  void WriteName(auto named) {
+    const char* const name = named.getName().cStr();
+    if (for_ != For::kService) return absl::StrAppend(&out_, "\"", name, "\"");
+    out_ += QuotedJson(NameForService(name, named.getAnnotations(), style_));
+  }
+
+  void WriteText(std::string_view text) {
+    const bool must_be_exact = for_ == For::kCaller || for_ == For::kService;
+    if (must_be_exact && !IsUtf8(text)) {
+      const std::string why =
+          absl::StrCat("the field ", field_, " is not valid UTF-8, so JSON cannot carry it: cut ",
+                       "texts only between letters, or declare it as Data");
+      Throw(for_ == For::kService ? Failed(why)
+                                  : Failed("the call has run, but " + why, ErrorCode::kResultGone));
+    }
+    out_ += QuotedJson(text);
+  }
+
   void WriteField(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
     const capnp::Type type = field.getType();
     const bool is_pointer = type.isStruct() || type.isInterface() || type.isAnyPointer();
@@ -75,8 +115,7 @@ class JsonWriter {
                                                             : WriteNumber(value.as<double>());
       case capnp::DynamicValue::TEXT: {
         const auto text = value.as<capnp::Text>();
-        out_ += QuotedJson({text.begin(), text.size()});
-        return;
+        return WriteText({text.begin(), text.size()});
       }
       case capnp::DynamicValue::DATA: {
         const auto data = value.as<capnp::Data>().asChars();
@@ -146,8 +185,9 @@ class JsonWriter {
 
   template <typename T>
   void WriteInteger(T value) {
-    const bool exact = value <= static_cast<T>(kExactInteger) &&
-                       (std::is_unsigned_v<T> || value >= static_cast<T>(-kExactInteger));
+    const bool exact = for_ == For::kService ||
+                       (value <= static_cast<T>(kExactInteger) &&
+                        (std::is_unsigned_v<T> || value >= static_cast<T>(-kExactInteger)));
     absl::StrAppend(&out_, exact ? "" : "\"", value, exact ? "" : "\"");
   }
   template <typename T>
@@ -171,7 +211,7 @@ class JsonWriter {
   // A newer program may have stored an enumerant for which this schema has no name.
   void WriteEnum(capnp::DynamicEnum value) {
     KJ_IF_MAYBE (known, value.getEnumerant()) {
-      absl::StrAppend(&out_, "\"", known->getProto().getName().cStr(), "\"");
+      WriteName(known->getProto());
     } else {
       absl::StrAppend(&out_, value.getRaw());
     }
@@ -181,8 +221,10 @@ class JsonWriter {
   }
 
   const ClusterState& map_;
-  const Secrets secrets_;
-  std::string& out_;
+  const For for_;
+  NameStyle style_ = NameStyle::kAsInSchema;
+  const char* field_ = "";  // The innermost one that is being written.
+  std::string out_;
 };
 
 }  // namespace
@@ -204,15 +246,25 @@ bool IsRecursiveStruct(capnp::Type type) {
 }
 
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
-  std::string out;
-  JsonWriter(map, JsonWriter::Secrets::kShown, out).WriteFields(message);
-  return out;
+  return JsonWriter(map, JsonWriter::For::kReader).WriteRoot(message);
+}
+
+std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map) {
+  return JsonWriter(map, JsonWriter::For::kCaller).WriteRoot(results);
 }
 
 std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map) {
-  std::string out;
-  JsonWriter(map, JsonWriter::Secrets::kHidden, out).WriteFields(message);
-  return out;
+  return JsonWriter(map, JsonWriter::For::kOperator).WriteRoot(message);
+}
+
+std::string internal::WriteServiceJson(
+    capnp::StructSchema schema, const std::function<void(capnp::AnyPointer::Builder)>& write) {
+  capnp::MallocMessageBuilder message;
+  const auto root = message.getRoot<capnp::AnyPointer>();
+  write(root);
+  const ClusterState no_actors;
+  return JsonWriter(no_actors, JsonWriter::For::kService)
+      .WriteRoot(root.asReader().getAs<capnp::DynamicStruct>(schema));
 }
 
 }  // namespace troupe

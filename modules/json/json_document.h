@@ -134,7 +134,8 @@ class JsonDocument {
   // It is twice what the parameters of a call may have, so that their reader can name the field.
   static constexpr size_t kDepthMax = 128;
 
-  explicit JsonDocument(std::string_view json);  // `json` must outlive the document.
+  // `json` must outlive the document. It is an error if it has more values, counting names.
+  explicit JsonDocument(std::string_view json, size_t values_max = SIZE_MAX);
 
   bool ok() const { return error_.empty(); }
   // Says what is wrong, and at which byte. It quotes nothing, because the text may be a secret.

@@ -1,4 +1,4 @@
-// FromJson(), which json_message.h declares.
+// The functions of json_message.h and json.h that read JSON.
 //
 // The reader walks the parsed JSON and the schema side by side, and writes the message as it goes.
 // It recurses once for each level of the message, of which there are at most kJsonDepthMax.
@@ -20,16 +20,20 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "capnp/message.h"
 #include "capnp/schema.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/renamed.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
-#include "troupe/http/json/json_document.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json.h"
+#include "troupe/json/json_document.h"
+#include "troupe/json/json_message.h"
+#include "troupe/json/service_names.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 
@@ -40,6 +44,10 @@ using Value = JsonValue;
 using Which = capnp::schema::Type::Which;
 
 constexpr size_t kShownMax = 60;  // Longer values are cut in error messages.
+
+constexpr size_t kLargeJsonBytes = 1 << 20;
+constexpr ptrdiff_t kManyValues = 100'000;
+constexpr size_t kValuesOfStart = 1024;
 
 // The parser has ended each text with a zero byte, as KJ requires.
 kj::StringPtr StringOf(const Value& value) { return {value.text().data(), value.text().size()}; }
@@ -66,9 +74,17 @@ std::string Quoted(const Value& value) {
 
 class JsonReader {
  public:
-  JsonReader(const kj::Own<CallOrigin>& refs, const ClusterState& map,
+  enum class From : uint8_t { kCaller, kService };
+
+  JsonReader(From from, const kj::Own<CallOrigin>& refs, const ClusterState& map,
              const std::function<bool(uint64_t)>& hides)
-      : refs_(refs), map_(map), hides_(hides) {}
+      : from_(from), refs_(refs), map_(map), hides_(hides) {}
+
+  // Takes the item of a list that is the whole text.
+  void ReadItem(size_t index, const Value& in, capnp::DynamicStruct::Builder out) {
+    const Within within(*this, absl::StrCat(index));
+    ReadFields(in, out);
+  }
 
   void ReadFields(const Value& in, capnp::DynamicStruct::Builder out) {
     if (!in.is_object()) Refuse("an object", in);
@@ -77,7 +93,8 @@ class JsonReader {
     int members_of_union = 0;
     for (const auto [key, value] : in.members()) {
       const Within within(*this, std::string(key.text()));
-      KJ_IF_MAYBE (field, out.getSchema().findFieldByName(StringOf(key))) {
+      KJ_IF_MAYBE (field, FindField(out.getSchema(), key)) {
+        if (from_ == From::kService && value.is_null() && !field->getType().isVoid()) continue;
         const unsigned index = field->getIndex();
         const auto place =
             std::ranges::lower_bound(values, index, {}, [](auto& one) { return one.first; });
@@ -86,7 +103,7 @@ class JsonReader {
             field->getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
         if (members_of_union > 1) Throw("expected only one member of the union");
         values.emplace(place, index, &value);
-      } else {
+      } else if (from_ == From::kCaller) {
         RefuseName(out.getSchema());
       }
     }
@@ -132,6 +149,31 @@ class JsonReader {
     const Deeper deeper_;
     std::vector<std::string>& path_;
   };
+
+  // Takes the fields of a struct, or the enumerants of an enum.
+  template <typename Items>
+  static auto FindOfService(Items items, const Value& name) -> kj::Maybe<decltype(items[0])> {
+    for (const auto item : items) {
+      const auto proto = item.getProto();
+      if (IsNameOfService(name.text(), proto.getName().cStr(), proto.getAnnotations())) return item;
+    }
+    return nullptr;
+  }
+  // Callers are not updated together with the nodes, so they may still use a former name.
+  template <typename Items>
+  static auto FindRenamed(Items items, const Value& name) -> kj::Maybe<decltype(items[0])> {
+    for (const auto item : items) {
+      if (FormerNames(item.getProto().getAnnotations()).contains(std::string(name.text())))
+        return item;
+    }
+    return nullptr;
+  }
+  kj::Maybe<capnp::StructSchema::Field> FindField(capnp::StructSchema schema,
+                                                  const Value& name) const {
+    if (from_ == From::kService) return FindOfService(schema.getFields(), name);
+    KJ_IF_MAYBE (field, schema.findFieldByName(StringOf(name))) return *field;
+    return FindRenamed(schema.getFields(), name);
+  }
 
   // Within a secret, errors show no value. They also end the path there, because the keys of a map
   // would be part of it.
@@ -368,6 +410,9 @@ class JsonReader {
       case Which::FLOAT64:
         return Number<double>(in);
       case Which::TEXT:
+        // A Text keeps all digits of a service's amount or id.
+        if (from_ == From::kService && in.is_number())
+          return capnp::Text::Reader((digits_ = in.Spelling()).c_str());
         if (!in.is_string()) Refuse("a string", in);
         return capnp::Text::Reader(StringOf(in));
       case Which::ENUM:
@@ -415,12 +460,17 @@ class JsonReader {
     if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
     if (text == "Infinity") return std::numeric_limits<double>::infinity();
     if (text == "-Infinity") return -std::numeric_limits<double>::infinity();
+    double number = 0;
+    if (from_ == From::kService && absl::SimpleAtod(std::string(text), &number)) return number;
     Refuse("a number", in);
   }
 
   capnp::DynamicEnum Enumerant(const Value& in, capnp::EnumSchema schema) const {
     if (in.is_string()) {
-      KJ_IF_MAYBE (found, schema.findEnumerantByName(StringOf(in))) return *found;
+      const auto named = from_ == From::kService ? FindOfService(schema.getEnumerants(), in)
+                                                 : schema.findEnumerantByName(StringOf(in));
+      KJ_IF_MAYBE (found, named) return *found;
+      KJ_IF_MAYBE (found, FindRenamed(schema.getEnumerants(), in)) return *found;
     }
     // As the key of a map, a number is a string.
     if (in.is_number() || (in.is_string() && absl::ascii_isdigit(*in.text().data())))
@@ -463,23 +513,62 @@ class JsonReader {
     return ReferTo(Share(refs_), ActorIn(in), {}).castAs<capnp::DynamicCapability>(schema);
   }
 
+  const From from_;
   const kj::Own<CallOrigin>& refs_;
   const ClusterState& map_;
   const std::function<bool(uint64_t)>& hides_;
+  mutable std::string digits_;     // Of the last number that was read as a Text.
   std::vector<std::string> path_;  // See Within.
   size_t secret_depth_ = 0;  // The size of `path_` at the secret field that is being read, or 0.
   size_t depth_ = 0;         // See Deeper.
   size_t struct_bytes_ = 0;  // See TakeRoom().
 };
 
+void RequireJson(const JsonDocument& document) {
+  if (!document.ok()) Throw(Failed("this is not valid JSON: " + document.error()));
+}
+
 }  // namespace
 
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
               const kj::Own<CallOrigin>& refs, const ClusterState& map,
               const std::function<bool(uint64_t)>& hides) {
+  // A large text of the wrong shape is mostly wrong from its start, and need not be parsed whole.
+  if (json.size() > kLargeJsonBytes && std::ranges::count(json, ',') > kManyValues) {
+    const JsonDocument start(json, kValuesOfStart);
+    capnp::MallocMessageBuilder ignored;
+    if (!start.partial_root().is_null()) {
+      JsonReader(JsonReader::From::kCaller, refs, map, hides)
+          .ReadFields(start.partial_root(),
+                      ignored.initRoot<capnp::DynamicStruct>(out.getSchema()));
+    }
+  }
   const JsonDocument document(json);
-  if (!document.ok()) Throw(Failed("this is not valid JSON: " + document.error()));
-  JsonReader(refs, map, hides).ReadFields(document.root(), out);
+  RequireJson(document);
+  JsonReader(JsonReader::From::kCaller, refs, map, hides).ReadFields(document.root(), out);
+}
+
+void internal::ReadServiceJson(std::string_view json, JsonRoot root, capnp::StructSchema schema,
+                               const std::function<void(capnp::AnyPointer::Reader)>& read) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  const JsonDocument document(json.substr(json.starts_with(kByteOrderMark) ? 3 : 0));
+  RequireJson(document);
+  const kj::Own<CallOrigin> no_refs;
+  const ClusterState no_actors;
+  const std::function<bool(uint64_t)> hides_none;
+  JsonReader reader(JsonReader::From::kService, no_refs, no_actors, hides_none);
+  const auto take = [&](const auto& fill) {
+    capnp::MallocMessageBuilder message(64);
+    fill(message.initRoot<capnp::DynamicStruct>(schema));
+    read(message.getRoot<capnp::AnyPointer>().asReader());
+  };
+  if (root == JsonRoot::kObject)
+    return take([&](auto out) { reader.ReadFields(document.root(), out); });
+  if (!document.root().is_list())
+    Throw(Failed("the message: expected a list, got " + Quoted(document.root())));
+  size_t index = 0;
+  for (const Value& item : document.root().items())
+    take([&](auto out) { reader.ReadItem(index++, item, out); });
 }
 
 }  // namespace troupe

@@ -37,8 +37,11 @@ inline constexpr size_t kJsonDepthMax = 63;  // With the root, as deep as Cap'n 
 // field of its own type, at any depth, because its default values would never end.
 bool IsRecursiveStruct(capnp::Type type);
 
-// Returns the message as JSON, in one line. `map` has the names of the actor types.
+// Returns the message as JSON, in one line. `map` has the names of the actor types. In a
+// Text, each byte that is not UTF-8 is spelled like \xff.
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map);
+// Like ToJson(), but throws FAILED with the code kResultGone for such a Text.
+std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map);
 // Like ToJson(), but writes "<secret>" for each field with $Troupe.secret. Use it for all readers
 // but those to whom the message was sent: for traces, dead letters and views of states.
 std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map);

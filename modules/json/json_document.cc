@@ -1,4 +1,4 @@
-#include "troupe/http/json/json_document.h"
+#include "troupe/json/json_document.h"
 
 #include <algorithm>
 #include <array>
@@ -78,8 +78,8 @@ class JsonDocument::Builder {
  public:
   using Kind = JsonValue::Kind;
 
-  Builder(std::string_view json, JsonDocument& out)
-      : json_(json), out_(out), half_pairs_(FindHalfPairs(json)) {
+  Builder(std::string_view json, size_t values_max, JsonDocument& out)
+      : json_(json), values_max_(values_max), out_(out), half_pairs_(FindHalfPairs(json)) {
     // A decoded text with its zero byte is never longer than its spelling and the next byte.
     out_.texts_ = std::make_unique_for_overwrite<char[]>(json.size() + 1);
     free_text_ = out_.texts_.get();
@@ -97,7 +97,10 @@ class JsonDocument::Builder {
     while (depth_ > 0) Close();  // After an error, partial_root() is well formed, too.
   }
 
-  bool null() { return Add(Kind::kNull) != nullptr; }
+  bool null() {
+    Add(Kind::kNull);
+    return HasRoom();
+  }
   bool boolean(bool truth) { return AddWhole(Kind::kBool, truth); }
   bool number_unsigned(uint64_t number) { return AddWhole(Kind::kUnsigned, number); }
   bool number_integer(int64_t number) {
@@ -137,7 +140,7 @@ class JsonDocument::Builder {
 
   bool AddWhole(Kind kind, uint64_t bits) {
     Add(kind)->number_.whole = bits;
-    return true;
+    return HasRoom();
   }
 
   // For the string that has just ended.
@@ -152,7 +155,7 @@ class JsonDocument::Builder {
     value.text_ = free_text_;
     value.bytes_ = static_cast<uint32_t>(text.size());
     free_text_ = std::copy_n(text.c_str(), text.size() + 1, free_text_);
-    return true;
+    return HasRoom();
   }
 
   // The parser reports a bracket or brace before it reads any further.
@@ -162,7 +165,7 @@ class JsonDocument::Builder {
     value->text_ = json_.data() + offset() - 1;
     value->number_.inside = {0, 0};
     open_[depth_++] = out_.values_.size() - 1;
-    return true;
+    return HasRoom();
   }
 
   bool Close() {
@@ -173,6 +176,8 @@ class JsonDocument::Builder {
     return true;
   }
 
+  bool HasRoom() { return out_.values_.size() <= values_max_ || Stop("it has too many values"); }
+
   bool Stop(std::string_view why) {
     if (name_waits_) out_.values_.pop_back();
     out_.error_ = absl::StrCat("at byte ", offset(), ": ", std::string(why));
@@ -180,6 +185,7 @@ class JsonDocument::Builder {
   }
 
   const std::string_view json_;
+  const size_t values_max_;
   JsonDocument& out_;
   const std::vector<size_t> half_pairs_;
   size_t half_pairs_passed_ = 0;
@@ -191,14 +197,14 @@ class JsonDocument::Builder {
   bool name_waits_ = false;  // The last value is the name of a member that has no value yet.
 };
 
-JsonDocument::JsonDocument(std::string_view json) {
+JsonDocument::JsonDocument(std::string_view json, size_t values_max) {
   // The library would take a zero byte for the end of the text, and skip a byte order mark.
   if (json.find('\0') != json.npos || json.starts_with("\xef\xbb\xbf")) {
     error_ = "it has a zero byte, or begins with a byte order mark";
   } else if (json.size() > kJsonBytesMax) {
     error_ = absl::StrCat("it has more than ", kJsonBytesMax, " bytes");
   } else {
-    Builder(json, *this).Parse();
+    Builder(json, values_max, *this).Parse();
   }
 }
 

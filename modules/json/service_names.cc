@@ -1,0 +1,53 @@
+#include "troupe/json/service_names.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/ascii.h"
+
+namespace troupe {
+namespace {
+
+// The ids in troupe.capnp.
+constexpr uint64_t kJsonNameAnnotation = 0xd3b8e61f7a4c902a;
+constexpr uint64_t kSnakeCaseAnnotation = 0xd3b8e61f7a4c902b;
+
+std::optional<std::string_view> GivenJsonName(JsonAnnotations annotations) {
+  for (const auto annotation : annotations) {
+    if (annotation.getId() == kJsonNameAnnotation) return annotation.getValue().getText().cStr();
+  }
+  return std::nullopt;
+}
+
+// "returnURL" and "returnUrl" both become "return_url".
+std::string SnakeCaseOf(std::string_view name) {
+  std::string out;
+  for (size_t i = 0; i < name.size(); ++i) {
+    if (i > 0 && absl::ascii_isupper(name[i]) && !absl::ascii_isupper(name[i - 1])) out += '_';
+    out += absl::ascii_tolower(name[i]);
+  }
+  return out;
+}
+
+}  // namespace
+
+NameStyle StyleWithin(JsonAnnotations of_struct, NameStyle outer) {
+  for (const auto annotation : of_struct) {
+    if (annotation.getId() == kSnakeCaseAnnotation) return NameStyle::kSnakeCase;
+  }
+  return outer;
+}
+
+std::string NameForService(std::string_view name, JsonAnnotations annotations, NameStyle style) {
+  if (const auto given = GivenJsonName(annotations)) return std::string(*given);
+  return style == NameStyle::kSnakeCase ? SnakeCaseOf(name) : std::string(name);
+}
+
+bool IsNameOfService(std::string_view sent, std::string_view name, JsonAnnotations annotations) {
+  if (const auto given = GivenJsonName(annotations)) return sent == *given;
+  const auto plain = [](char c) { return c == '-' ? '_' : absl::ascii_tolower(c); };
+  if (sent.size() <= name.size()) return std::ranges::equal(sent, name, {}, plain, plain);
+  return std::ranges::equal(sent, SnakeCaseOf(name), {}, plain, plain);
+}
+
+}  // namespace troupe
