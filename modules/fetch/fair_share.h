@@ -6,7 +6,7 @@
 // to the waiting service that holds the fewest, and there to the oldest ticket.
 //
 // Used on one event loop. The queue has no limit of its own, because each ticket belongs to a
-// request that exists anyway, and that has a deadline.
+// method or a workflow that exists anyway.
 #pragma once
 
 #include <cstddef>

@@ -12,15 +12,6 @@
 namespace troupe {
 namespace {
 
-constexpr char kKeyHeader[] = "Idempotency-Key";
-constexpr absl::Duration kPersistsFor = absl::Hours(24);  // As long as most services keep a key.
-
-// The methods are those that RFC 9110 calls safe.
-bool HasEffect(const WebRequest& request) {
-  const std::string method = MethodOf(request);
-  return !request.read_only && method != "GET" && method != "HEAD" && method != "OPTIONS";
-}
-
 // Requests are counted for each target, so that those to different paths keep their keys in
 // whatever order they are sent. Operators see the target, so it has only a checksum of the path.
 std::string TargetOf(const WebRequest& request) {
@@ -32,7 +23,7 @@ std::string TargetOf(const WebRequest& request) {
 
 // Other headers than the key do not count, because a replay may well send a newer token.
 OutsideRequest ForJournal(const WebRequest& request) {
-  const std::string key(FindHeader(request.headers, kKeyHeader));
+  const std::string key(FindHeader(request.headers, kIdempotencyKeyHeader));
   return {.target = TargetOf(request),
           .content = PackBytes(absl::StrCat(request.url, "\n", key, "\n", request.body)),
           .has_effect = HasEffect(request)};
@@ -41,26 +32,28 @@ OutsideRequest ForJournal(const WebRequest& request) {
 // Throws FAILED if the request needs a key, and the calling code has none that would be the same
 // whenever it runs again.
 void AddKey(const ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
-  if (!FindHeader(request.headers, kKeyHeader).empty()) return;
+  if (!FindHeader(request.headers, kIdempotencyKeyHeader).empty()) return;
   if (const auto id = ModuleContext::Of(context).TakeEffectId(outside.target))
-    return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
+    return (void)request.headers.emplace_back(kIdempotencyKeyHeader, id->ToString());
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
   // An actor's code that is not replayed gets a better error from Request().
   if (!outside.has_effect || is_idempotent || !IsChildKey(context.id().key)) return;
-  Throw(Failed(
-      absl::StrCat("Fetch(): this ", outside.target,
-                   " needs a header Idempotency-Key that names the work, such as the number "
-                   "of an order, because "
-                   "in a child troupe has no idempotency key that would be the same in a retry")));
+  Throw(
+      Failed(absl::StrCat("Fetch(): this ", outside.target,
+                          " needs a header Idempotency-Key that names the work, such as the number "
+                          "of an order, because in a child troupe has no idempotency key that "
+                          "would be the same in a retry")));
 }
 
-kj::Promise<Payload> Send(const ActorContext& context, WebRequest request) {
+kj::Promise<Payload> Send(const ActorContext& context, WebRequest request,
+                          const std::optional<RetryPolicy>& policy, SentBefore before) {
   ModuleContext::Effect effect = ModuleContext::Of(context).BeginEffect("Fetch()");
-  if (effect.should_persist && !request.give_up_after) request.give_up_after = kPersistsFor;
-  auto send = [&host = ModuleContext::Of(context).node().host,
-               request = std::move(request)]() mutable {
-    return WebClient::Of(host).Send(std::move(request));
-  };
+  WebSending sending{.policy = policy.value_or(RetryPolicy()),
+                     .may_be_repeated = !before.is_known && HasEffect(request)};
+  if (policy || effect.should_persist) sending.patience = sending.policy.give_up_after;
+  if (before.at) sending.earlier = {.may_have_left = true, .first = *before.at};
+  auto send = [&host = ModuleContext::Of(context).node().host, request = std::move(request),
+               sending]() mutable { return WebClient::Of(host).Send(std::move(request), sending); };
   return effect.may_begin.then(kj::mv(send)).then([](WebAnswer&& answer) {
     return PackBytes(EncodeAnswer(answer));
   });
@@ -68,10 +61,13 @@ kj::Promise<Payload> Send(const ActorContext& context, WebRequest request) {
 
 }  // namespace
 
-Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request) {
+Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request,
+                      std::optional<RetryPolicy> policy) {
   const OutsideRequest outside = ForJournal(request);
   AddKey(context, outside, request);
-  auto send = [&context, request = std::move(request)] { return Send(context, request); };
+  auto send = [&context, request = std::move(request), policy](SentBefore before) {
+    return Send(context, request, policy, before);
+  };
   return ModuleContext::Of(context).Request(outside, std::move(send)).then([](Payload&& packed) {
     return DecodeAnswer(UnpackBytes(packed));
   });

@@ -9,20 +9,26 @@
 // service can do its work once. If its answer has been recorded, a replay does not send it again.
 #pragma once
 
+#include <optional>
+
 #include "troupe/actors/actor.h"
+#include "troupe/fetch/retry_policy.h"
 #include "troupe/fetch/web_request.h"
+#include "troupe/json/json.h"
 
 namespace troupe {
 
-// Resolves to the answer, whatever its status is. Rejects as WebClient::Send() does (web_client.h).
+// Resolves to the answer, whatever its status is. Rejects if there is none, or if the last one says
+// nothing about an earlier attempt. The outcome is then unknown.
 //
-// It retries as WebRequest::may_retry says, until `timeout` is over. If the method has an effect,
-// counting this request, and no client waits for it, it retries for a day: in one-way calls,
-// reminders and notices, and in the calls that they await. WebRequest::give_up_after sets another
-// limit.
+// With a `policy` or WebRequest::give_up_after, it retries as these say. Otherwise it retries for
+// the request's `timeout`, and beyond that while the service says that it is still working. But if
+// the method has an effect, counting this request, and no client waits for it, it retries for a
+// day: in one-way calls, reminders and notices, and in the calls that they await.
 //
 // Throws FAILED in a call that is part of a transaction. Timers, OnActivate(), OnDeactivate() and
 // $readOnly methods may only send reads.
-Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request);
+Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request,
+                      std::optional<RetryPolicy> policy = std::nullopt);
 
 }  // namespace troupe

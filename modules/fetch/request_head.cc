@@ -16,6 +16,17 @@ size_t CountHeaders(const WebHeaders& headers, const std::string& name) {
       headers, [&](const auto& header) { return absl::EqualsIgnoreCase(header.first, name); }));
 }
 
+bool IsHeaderName(const std::string& text) {
+  return !text.empty() && std::ranges::all_of(text, [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("!#$%&'*+-.^_`|~", c);
+  });
+}
+
+bool HasBody(const WebRequest& request) {
+  const std::string method = MethodOf(request);
+  return !request.body.empty() || method == "POST" || method == "PUT" || method == "PATCH";
+}
+
 // Returns the headers that are sent unless the request has one of the same name.
 WebHeaders DefaultHeaders(const WebRequest& request, const WebUrl& url) {
   WebHeaders headers = {{"Host", url.Authority()},
@@ -23,11 +34,8 @@ WebHeaders DefaultHeaders(const WebRequest& request, const WebUrl& url) {
                         {"Accept", "*/*"}};
   if (url.credentials)
     headers.emplace_back("Authorization", "Basic " + absl::Base64Escape(*url.credentials));
-  const std::string method = MethodOf(request);
-  if (!request.body.empty() || method == "POST" || method == "PUT" || method == "PATCH") {
-    if (!request.content_type.empty()) headers.emplace_back("Content-Type", request.content_type);
-    headers.emplace_back("Content-Length", absl::StrCat(request.body.size()));
-  }
+  if (HasBody(request) && !request.content_type.empty())
+    headers.emplace_back("Content-Type", request.content_type);
   return headers;
 }
 
@@ -54,12 +62,6 @@ std::string MistakeIn(const WebHeaders& headers, size_t body_bytes) {
 
 }  // namespace
 
-bool IsHeaderName(const std::string& text) {
-  return !text.empty() && std::ranges::all_of(text, [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("!#$%&'*+-.^_`|~", c);
-  });
-}
-
 absl::StatusOr<RequestHead> RequestHead::Of(const WebRequest& request) {
   auto url = WebUrl::Parse(request.url);
   if (!url.ok()) return url.status();
@@ -76,10 +78,7 @@ absl::StatusOr<RequestHead> RequestHead::Of(const WebRequest& request) {
   headers.insert(headers.end(), request.headers.begin(), request.headers.end());
   if (const std::string mistake = MistakeIn(headers, request.body.size()); !mistake.empty())
     return absl::InvalidArgumentError(absl::StrCat(url->Origin(), ": ", mistake));
-
-  std::string text = absl::StrCat(method, " ", url->target, " HTTP/1.1\r\n");
-  for (const auto& [name, value] : headers) absl::StrAppend(&text, name, ": ", value, "\r\n");
-  return RequestHead{*std::move(url), text + "\r\n"};
+  return RequestHead{*std::move(url), method, std::move(headers), HasBody(request)};
 }
 
 }  // namespace troupe

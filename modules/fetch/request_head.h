@@ -1,4 +1,4 @@
-// RequestHead: the request line and the headers of a WebRequest, in HTTP/1.1 (RFC 9112). Pure.
+// RequestHead: the method, the URL and the headers with which a WebRequest is sent. Pure.
 #pragma once
 
 #include <string>
@@ -15,10 +15,9 @@ struct RequestHead {
   static absl::StatusOr<RequestHead> Of(const WebRequest& request);
 
   WebUrl url;
-  std::string text;  // Ends with the empty line.
+  std::string method;
+  WebHeaders headers;  // All but those that libcurl adds: Content-Length and Accept-Encoding.
+  bool has_body;       // It may be empty.
 };
-
-// Returns true if `text` may be the name of a header.
-bool IsHeaderName(const std::string& text);
 
 }  // namespace troupe

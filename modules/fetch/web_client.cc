@@ -2,33 +2,29 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "troupe/fetch/answer_reader.h"
+#include "troupe/fetch/curl_loop.h"
+#include "troupe/fetch/curl_transfer.h"
+#include "troupe/fetch/partner_gate.h"
 #include "troupe/fetch/request_head.h"
-#include "troupe/runtime/backoff.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/service_budget.h"
-#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {
 
-constexpr Backoff kTryAgain{absl::Milliseconds(100), absl::Seconds(30)};
-constexpr absl::Duration kIdleLimit = absl::Seconds(20);
+using Trouble = WebAttempt::Trouble;
+
 constexpr size_t kIdleMax = 64;
-constexpr size_t kResolverThreadsMax = 128;  // Of one event loop. They only wait.
-constexpr absl::Duration kDialLimit = absl::Seconds(5);
-// If the name has further addresses, a dead one must not use up the attempt. This is long enough
-// for the kernel to send its first packet a second time.
-constexpr absl::Duration kDialLimitBeforeOthers = absl::Seconds(2);
-constexpr size_t kFirstReadBytes = 4 << 10;
-constexpr size_t kReadBytesMax = 64 << 10;
+// As long as a client can wait. A service that answers 409 for longer probably means a conflict.
+constexpr absl::Duration kStillWorkingMax = absl::Minutes(5);
 
 // Returns "pay.example" for "eu.api.pay.example", "pay.co.uk" for "api.pay.co.uk", and a numeric
 // address as it is.
@@ -45,257 +41,233 @@ std::string DomainOf(const std::string& host) {
   return absl::StrJoin(labels.end() - kept, labels.end(), ".");
 }
 
-kj::Promise<void> WriteRequest(kj::AsyncIoStream& stream, const std::string& head,
-                               const std::string& body) {
-  if (body.empty()) return stream.write(head.data(), head.size());
-  auto pieces = kj::heapArray({kj::arrayPtr(head.data(), head.size()).asBytes(),
-                               kj::arrayPtr(body.data(), body.size()).asBytes()});
-  auto written = stream.write(pieces);
-  return written.attach(kj::mv(pieces));
+// Returns how an attempt ends that a restored cluster must not make.
+std::optional<WebAttempt> RefusalOfCopy(const ServiceBudget& budget, const WebUrl& url) {
+  if (!budget.copy) return std::nullopt;
+  if (budget.copy->is_held) {
+    return WebAttempt{std::nullopt, 0, Trouble::kBroken,
+                      url.Origin() + ": a restored cluster sends nothing until `troupe release`"};
+  }
+  const std::string host = absl::AsciiStrToLower(url.host);
+  for (const std::string& allowed : budget.copy->hosts) {
+    if (allowed == host || allowed == absl::StrCat(host, ":", url.port)) return std::nullopt;
+  }
+  return WebAttempt{std::nullopt, 0, Trouble::kHopeless,
+                    url.Origin() + ": this cluster is a copy, and may not reach that host"};
+}
+
+// Returns what the caller gets when `last` is not tried again. The status 409 or 429 would let it
+// believe that nothing has happened.
+WebAnswer GiveUp(WebAttempt last, const AttemptVerdict& verdict, const WebRequest& request) {
+  if (!last.answer) Throw(ErrorOfAttempt(last));
+  const unsigned status = last.answer->status;
+  if (verdict.retry && verdict.effect == OutsideEffect::kUnknown && HasEffect(request) &&
+      (status == 409 || status == 429)) {
+    Throw(Overloaded(absl::StrCat(WithoutSecrets(request.url), " still answers ", status,
+                                  ", so the outcome of an earlier attempt is unknown")));
+  }
+  return *std::move(last.answer);
 }
 
 }  // namespace
 
-struct WebClient::Attempt {
-  enum class Stage : uint8_t { kQueued, kResolving, kConnecting, kSent };
+kj::Exception ErrorOfAttempt(const WebAttempt& attempt) {
+  if (attempt.trouble == Trouble::kHopeless) return Failed(attempt.error);
+  return attempt.trouble == Trouble::kLate ? Overloaded(attempt.error)
+                                           : Disconnected(attempt.error);
+}
 
-  // Returns the error with which the request ends if this attempt, which got `cause`, is its last.
-  kj::Exception LastError(const kj::Exception& cause, absl::Duration waited) const {
-    const std::string origin = head.url.Origin();
-    if (!is_late) {
-      const std::string text = absl::StrCat(origin, ": ", Words(cause));
-      return is_too_large ? Failed(text) : Disconnected(text);
-    }
-    const std::string late =
-        absl::StrCat(origin, " did not answer within ", absl::FormatDuration(waited));
-    switch (stage) {
-      case Stage::kQueued:
-        return Overloaded(late + ": earlier requests held all connections that it may have");
-      case Stage::kResolving:
-        return Overloaded(late + ": its name was not resolved in time");
-      case Stage::kConnecting:
-        return Overloaded(late + ": no connection was made in time");
-      default:
-        return Overloaded(late);
-    }
+class WebClient::Place final : public WebPlace {
+ public:
+  Place(WebClient& client, std::string domain)
+      : domain(std::move(domain)), client_(client), partners_(client.partners_) {}
+  ~Place() noexcept(false) override {
+    of_domain.reset();
+    of_origin.reset();
+    const auto within = client_.connections_within_.find(domain);
+    if (within != client_.connections_within_.end() && !within->second.has_tickets())
+      client_.connections_within_.erase(within);
+    of_partner.reset();
   }
 
-  const WebRequest& request;
-  const RequestHead& head;
-  Stage stage = Stage::kQueued;
-  bool reused = false;  // It has taken an idle connection.
-  bool is_late = false;
-  bool is_too_large = false;  // The answer is, so a retry would not help.
-};
+  const std::string domain;
+  std::optional<PartnerGate::Ticket> of_partner;
+  std::optional<FairShare::Ticket> of_origin;
+  std::optional<FairShare::Ticket> of_domain;
 
-// A connection always has a read under way, also while it is idle. If that read ends before the
-// next request is sent, the service has closed the connection, or has sent bytes that nobody has
-// asked for. The next request must not take these for its answer.
-struct WebClient::Connection {
-  Connection(std::string origin, Stream stream)
-      : origin(std::move(origin)), stream(kj::mv(stream)) {
-    Read();
-  }
-  void Read() {
-    has_read = false;
-    reading = stream->tryRead(buffer.data(), 1, buffer.size())
-                  .then([this](size_t size) { return has_read = true, size; },
-                        [this](kj::Exception&& error) {
-                          has_read = true;
-                          return kj::_::PropagateException()(kj::mv(error));
-                        })
-                  .eagerlyEvaluate(nullptr);
-  }
-
-  const std::string origin;
-  Stream stream;
-  std::string buffer = std::string(kFirstReadBytes, '\0');
-  bool has_read = false;
-  absl::Time idle_since;
-  kj::Promise<size_t> reading = nullptr;
+ private:
+  WebClient& client_;
+  const std::shared_ptr<PartnerGates> partners_;
 };
 
 WebClient::WebClient(Host& host)
     : host_(host),
       connections_max_(ServiceBudget::Of(host).connections),
-      connections_(connections_max_),
-      resolver_threads_(std::min(kResolverThreadsMax, connections_max_)) {}
+      connections_(connections_max_) {}
 WebClient::~WebClient() noexcept(false) = default;
 
-kj::Promise<WebAnswer> WebClient::Send(WebRequest request) {
-  return SendWithRetries(std::move(request)).AsPromise();
+PartnerGate* WebClient::FindGate(const std::string& origin) const {
+  if (partners_ == nullptr) return nullptr;
+  const auto found = partners_->find(origin);
+  return found == partners_->end() ? nullptr : &found->second;
 }
 
-// Sends the request until it is answered, or until there is no time for another attempt.
-Task<WebAnswer> WebClient::SendWithRetries(WebRequest request) {
-  const absl::Duration patience = request.give_up_after.value_or(request.timeout);
-  const absl::Time deadline = host_.clock().Now() + patience;
-  const absl::StatusOr<RequestHead> head = RequestHead::Of(request);
-  if (!head.ok()) co_await Fail(Failed(std::string(head.status().message())));
-  absl::Duration pause = absl::ZeroDuration();
+bool WebClient::IsOfOriginal(absl::Time recorded) const {
+  const auto& copy = ServiceBudget::Of(host_).copy;
+  return copy && !copy->is_held && recorded < copy->since;
+}
+
+// ---- Retries
+
+kj::Promise<WebAnswer> WebClient::Send(WebRequest request, WebSending sending) {
+  return SendWithRetries(std::move(request), sending).AsPromise();
+}
+
+Task<WebAnswer> WebClient::SendWithRetries(WebRequest request, WebSending sending) {
+  RetryPolicy& policy = sending.policy;
+  EarlierAttempts& earlier = sending.earlier;
+  const ClusterClock& clock = ClusterClock::Of(host_);
+  const std::string origin = WithoutSecrets(request.url);
+  if (request.give_up_after) {
+    policy.give_up_after = *request.give_up_after;
+    request.timeout = std::min(request.timeout, policy.give_up_after);
+  }
+  if (IsOfOriginal(earlier.first)) Throw(Failed(absl::StrCat(origin, ": ", kNotSentByCopy)));
+  if (!request.may_retry) {
+    if (earlier.may_have_left) Throw(Failed(absl::StrCat(origin, ": ", kNotSentAgain)));
+    policy.attempts_max = 1;
+  }
+  const absl::Duration patience =
+      request.give_up_after.value_or(sending.patience.value_or(request.timeout));
+  auto first_place = WaitForPlaceUntil(request.url, host_.clock().Now() + patience);
+  kj::Own<WebPlace> place = co_await first_place;
+  if (place.get() == nullptr) {
+    Throw(Overloaded(absl::StrCat(origin, " was not asked within ", absl::FormatDuration(patience),
+                                  ": earlier requests held all connections that it may have")));
+  }
+  if (clock.Now() >= EndOfAttempts(policy, earlier))
+    Throw(Failed(absl::StrCat(origin, ": ", kTooLateToSend)));
+  earlier.first = std::min(earlier.first, clock.Now());
+  const absl::Time began = host_.clock().Now();
+
   for (;;) {
-    Attempt attempt{request, *head};
-    auto tried = TryInTime(attempt, std::min(request.timeout, deadline - host_.clock().Now()));
-    auto outcome = co_await Settled(tried);
-    const bool failed = !outcome.ok();
-    const bool again = (request.may_retry || attempt.stage == Attempt::Stage::kQueued) &&
-                       (failed ? !attempt.is_too_large : SaysTryLater(outcome.value()));
-    // A connection that was kept from an earlier request has failed. Most likely the service had
-    // closed it and has not seen this request. So try again at once.
-    if (again && failed && attempt.reused && !attempt.is_late) continue;
-    pause = kTryAgain.Next(pause);
-    absl::Duration wait = pause * (0.5 + 0.5 * host_.random().Unit());
-    if (again && !failed) {
-      const auto asked = RetryAfter(outcome.value(), ClusterClock::Of(host_).Now());
-      wait = std::max(wait, asked.value_or(wait));
+    auto attempting = Attempt(request);
+    WebAttempt attempt = co_await attempting;
+    place = nullptr;
+    const absl::Time now = clock.Now();
+    const AttemptVerdict verdict = JudgeAttempt(attempt, earlier, now);
+    // If this 409 is no conflict, it ends soon.
+    const std::optional<Retry> retry =
+        sending.may_be_repeated ? JudgeAttempt(attempt, {.may_have_left = true}, now).retry
+                                : verdict.retry;
+    ++earlier.failures;
+    earlier.may_have_left = verdict.effect == OutsideEffect::kUnknown && HasEffect(request);
+    const std::optional<absl::Time> next =
+        retry ? NextAttempt(policy, earlier, *retry, now, host_.random().Unit()) : std::nullopt;
+    const bool is_working = verdict.retry && verdict.retry->still_working;
+    const absl::Time end = began + (is_working ? std::max(patience, kStillWorkingMax) : patience);
+    if (next && *next < EndOfAttempts(policy, earlier) &&
+        host_.clock().Now() + (*next - now) < end) {
+      auto paused = host_.timer().afterDelay(ToKj(*next - now));
+      co_await paused;
+      auto next_place = WaitForPlaceUntil(request.url, end);
+      place = co_await next_place;
     }
-    if (!again || host_.clock().Now() + wait >= deadline) {
-      if (!failed) co_return kj::mv(outcome.value());
-      auto error = attempt.LastError(outcome.error(), again ? patience : request.timeout);
-      co_await Fail(kj::mv(error));
-    }
-    auto waited = host_.timer().afterDelay(ToKj(wait));
-    co_await waited;
+    if (place.get() == nullptr || clock.Now() >= EndOfAttempts(policy, earlier))
+      co_return GiveUp(std::move(attempt), verdict, request);
   }
 }
 
-kj::Promise<WebAnswer> WebClient::TryInTime(Attempt& attempt, absl::Duration limit) {
-  auto late = host_.timer().afterDelay(ToKj(limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
-    attempt.is_late = true;
-    return Overloaded("no answer");
-  });
-  return Try(attempt).AsPromise().exclusiveJoin(kj::mv(late));
+// ---- Places
+
+// Returns null if there is no place by then.
+Task<kj::Own<WebPlace>> WebClient::WaitForPlaceUntil(std::string url, absl::Time end) {
+  Task<kj::Own<WebPlace>> placed = WaitForPlace(std::move(url));
+  if (placed.Returned() != nullptr || end == absl::InfiniteFuture()) return placed;
+  auto late = host_.timer().afterDelay(ToKj(end - host_.clock().Now()));
+  return kj::mv(placed).AsPromise().exclusiveJoin(late.then([] { return kj::Own<WebPlace>(); }));
 }
 
 // The connections are divided twice: among domains, because one partner may have a name for each of
-// its customers, and then within the domain, because many partners may have names in one cloud.
-Task<WebAnswer> WebClient::Try(Attempt& attempt) {
-  const std::string domain = DomainOf(attempt.head.url.host);
-  const auto within = connections_within_.try_emplace(domain, connections_max_ / 2).first;
-  KJ_DEFER(if (!within->second.has_tickets()) connections_within_.erase(within));
-  FairShare::Ticket of_origin(within->second, attempt.head.url.Origin());
-  if (!of_origin.has_place()) {
-    auto placed = of_origin.WaitForPlace();
+// its customers, and then within the domain, because many partners may have names in one cloud. The
+// time that a partner's rate allows comes last, so that no other wait can bunch requests together.
+Task<kj::Own<WebPlace>> WebClient::WaitForPlace(std::string url) {
+  const absl::StatusOr<WebUrl> parsed = WebUrl::Parse(url);
+  if (!parsed.ok()) co_return kj::heap<WebPlace>();  // Its attempt will say what is wrong.
+  auto place = kj::heap<Place>(*this, DomainOf(parsed->host));
+  PartnerGate* const gate = FindGate(parsed->Origin());
+  if (gate != nullptr && place->of_partner.emplace(*gate, host_).wait) {
+    auto placed = kj::mv(*place->of_partner->wait);
     co_await placed;
   }
-  FairShare::Ticket of_domain(connections_, domain);
-  if (!of_domain.has_place()) {
-    auto placed = of_domain.WaitForPlace();
+  FairShare& within =
+      connections_within_.try_emplace(place->domain, connections_max_ / 2).first->second;
+  if (!place->of_origin.emplace(within, parsed->Origin()).has_place()) {
+    auto placed = place->of_origin->WaitForPlace();
     co_await placed;
   }
-  attempt.stage = Attempt::Stage::kSent;
-  auto answered = fake_ ? fake_(attempt.request) : Exchange(attempt);
-  auto answer = co_await answered;
-  co_return kj::mv(answer);
-}
-
-Task<WebAnswer> WebClient::Exchange(Attempt& attempt) {
-  // Only a request that may be retried uses an idle connection from an earlier request. If such a
-  // connection fails, nobody knows whether the service has seen the new request.
-  const std::string origin = attempt.head.url.Origin();
-  kj::Own<Connection> connection;
-  if (attempt.request.may_retry) connection = TakeIdle(origin);
-  attempt.reused = connection.get() != nullptr;
-  if (!attempt.reused) {
-    auto connecting = Connect(attempt);
-    auto connected = co_await connecting;
-    connection = kj::heap<Connection>(origin, kj::mv(connected));
-  }
-  attempt.stage = Attempt::Stage::kSent;
-
-  // A service may refuse a request before it has read the body, and close the connection. So the
-  // answer is read during the write, and only the read decides how the attempt ends.
-  bool is_written = false;
-  auto writing = WriteRequest(*connection->stream, attempt.head.text, attempt.request.body)
-                     .then([&is_written] { is_written = true; })
-                     .eagerlyEvaluate([](kj::Exception&&) {});
-  AnswerReader reader(attempt.request);
-  for (std::string& buffer = connection->buffer;; connection->Read()) {
-    const size_t size = co_await connection->reading;
-    const absl::Status taken = reader.Take({buffer.data(), size});
-    attempt.is_too_large = absl::IsResourceExhausted(taken);
-    if (!taken.ok()) co_await Fail(Disconnected(std::string(taken.message())));
-    if (reader.ended()) break;
-    if (size == buffer.size()) buffer.resize(std::min(2 * size, kReadBytesMax));
-  }
-  writing = nullptr;
-  if (is_written && reader.keeps_connection()) KeepIdle(kj::mv(connection));
-  co_return std::move(reader.answer());
-}
-
-Task<WebClient::Stream> WebClient::Connect(Attempt& attempt) {
-  const WebUrl& url = attempt.head.url;
-  attempt.stage = Attempt::Stage::kResolving;
-  auto resolving = LookUp(url);
-  const Addresses addresses = co_await resolving;
-  attempt.stage = Attempt::Stage::kConnecting;
-  std::string trouble = "the name cannot be resolved";
-  for (const std::string& address : addresses) {
-    auto dialing = host_.network().Dial(
-        address, &address == &addresses.back() ? kDialLimit : kDialLimitBeforeOthers);
-    auto dialed = co_await dialing;
-    if (dialed.outcome != DialOutcome::kConnected) {
-      trouble = dialed.detail;
-      continue;
-    }
-    if (!url.encrypted) co_return kj::mv(dialed.stream);
-    auto encrypting = host_.network().EncryptToService(kj::mv(dialed.stream), url.host);
-    auto encrypted = co_await encrypting;
-    co_return kj::mv(encrypted);
-  }
-  co_await Fail(Disconnected(trouble));
-  KJ_UNREACHABLE;
-}
-
-Task<WebClient::Addresses> WebClient::LookUp(const WebUrl& url) {
-  const std::string name = absl::StrCat(url.host, ":", url.port);
-  // Neither a host named "unix" nor one named "dns" may be taken for that prefix.
-  if (url.host != "unix" && SocketAddress::Parse(name).ok()) co_return Addresses(1, name);
-  kj::Own<FairShare::Ticket> ticket;
-  if (!lookups_.contains(name)) {
-    ticket = kj::heap<FairShare::Ticket>(resolver_threads_, DomainOf(url.host));
-    auto placed = ticket->WaitForPlace();
+  if (!place->of_domain.emplace(connections_, place->domain).has_place()) {
+    auto placed = place->of_domain->WaitForPlace();
     co_await placed;
   }
-  if (!lookups_.contains(name)) {
-    // The system's resolver cannot be stopped. So the look-up keeps the ticket until it ends, even
-    // if no request waits for it any more.
-    auto& lookup =
-        lookups_.emplace(name, host_.network().Resolve("dns:" + name).fork()).first->second;
-    auto ended = lookup.addBranch().then([this, name](Addresses&&) { lookups_.erase(name); });
-    tasks_.add(ended.attach(kj::mv(ticket)));
+  const absl::Time now = host_.clock().Now();
+  if (const absl::Time due = gate == nullptr ? now : gate->TakeTime(now); due > now) {
+    auto paced = host_.timer().afterDelay(ToKj(due - now));
+    co_await paced;
   }
-  ticket = nullptr;
-  auto resolving = lookups_.at(name).addBranch();
-  auto addresses = co_await resolving;
-  co_return kj::mv(addresses);
+  co_return kj::mv(place);
 }
 
-// Takes the newest connection, which the service is least likely to have closed.
-kj::Own<WebClient::Connection> WebClient::TakeIdle(const std::string& origin) {
-  const absl::Time oldest = host_.clock().Now() - kIdleLimit;
-  std::erase_if(idle_,
-                [&](const auto& idle) { return idle->has_read || idle->idle_since < oldest; });
-  for (auto at = idle_.end(); at != idle_.begin();) {
-    if ((*--at)->origin != origin) continue;
-    kj::Own<Connection> connection = kj::mv(*at);
-    idle_.erase(at);
-    return connection;
+// ---- Attempts
+
+Task<WebAttempt> WebClient::Attempt(WebRequest request) {
+  const absl::StatusOr<RequestHead> head = RequestHead::Of(request);
+  if (!head.ok())
+    co_return WebAttempt{std::nullopt, 0, Trouble::kHopeless, std::string(head.status().message())};
+  if (auto refusal = RefusalOfCopy(ServiceBudget::Of(host_), head->url))
+    co_return *std::move(refusal);
+  auto asked = fake_ ? AskFake(request) : AskService(request, *head);
+  WebAttempt attempt = co_await asked;
+  if (attempt.answer) co_return attempt;
+  const std::string late = attempt.trouble == Trouble::kLate
+                               ? " did not answer within " + absl::FormatDuration(request.timeout)
+                               : "";
+  attempt.error =
+      absl::StrCat(head->url.Origin(), late, attempt.error.empty() ? "" : ": ", attempt.error);
+  co_return attempt;
+}
+
+kj::Promise<WebAttempt> WebClient::AskFake(const WebRequest& request) {
+  auto late = host_.timer().afterDelay(ToKj(request.timeout)).then([] {
+    return WebAttempt{std::nullopt, 1, Trouble::kLate};
+  });
+  return kj::evalNow([&] { return fake_(request).AsPromise(); })
+      .then(
+          [](WebAnswer&& answer) {
+            return WebAttempt{std::move(answer), 1};
+          },
+          [](kj::Exception&& error) {
+            return WebAttempt{std::nullopt, 1, Trouble::kBroken, Words(error)};
+          })
+      .exclusiveJoin(kj::mv(late));
+}
+
+kj::Promise<WebAttempt> WebClient::AskService(const WebRequest& request, const RequestHead& head) {
+  if (!host_.network().has_sockets()) {
+    return WebAttempt{std::nullopt, 0, Trouble::kBroken,
+                      "a simulation reaches no web service: call FakeWeb() in the test"};
   }
-  return {};
-}
-
-void WebClient::KeepIdle(kj::Own<Connection> connection) {
-  connection->idle_since = host_.clock().Now();
-  connection->buffer = std::string(kFirstReadBytes, '\0');
-  connection->Read();
-  idle_.push_back(kj::mv(connection));
-  if (idle_.size() > std::min(kIdleMax, connections_max_ / 8)) idle_.pop_front();
-}
-
-// Network::Resolve() never rejects, so this is a bug.
-void WebClient::taskFailed(kj::Exception&& error) {
-  host_.log().Error("the look-up of a service's name has failed", {{"error", Words(error)}});
+  if (curl_.get() == nullptr)
+    curl_ = kj::heap<CurlLoop>(host_, std::min(kIdleMax, connections_max_ / 8));
+  const PartnerGate* const gate = FindGate(head.url.Origin());
+  auto transfer = kj::heap<CurlTransfer>(request, head, gate ? &gate->partner() : nullptr);
+  auto ended = curl_->Run(transfer->easy()).then([&transfer = *transfer](CURLcode code) {
+    return transfer.Ended(code);
+  });
+  auto late = host_.timer().afterDelay(ToKj(request.timeout)).then([&transfer = *transfer] {
+    return transfer.TimedOut();
+  });
+  return ended.exclusiveJoin(kj::mv(late)).attach(kj::mv(transfer));
 }
 
 }  // namespace troupe

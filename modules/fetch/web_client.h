@@ -1,73 +1,94 @@
-// WebClient: sends HTTP/1.1 requests to services outside the cluster. Keeps connections open for
-// later requests. A service that is slow to resolve, to connect or to answer delays only the
-// requests to itself (fair_share.h).
+// WebClient: sends HTTP requests to services outside the cluster, by libcurl. A service that is
+// slow to resolve, to connect or to answer delays only the requests to itself (fair_share.h).
 //
-// Use it only on the event loop of its Host, and destroy it before the Host. Certificates of
-// services are checked with the authorities that the system trusts (the environment variable
-// SSL_CERT_FILE can name others).
+// Use it only on the event loop of its Host, and destroy it before the Host. A simulated Host
+// reaches no service, so it needs a Fake.
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/fetch/fair_share.h"
+#include "troupe/fetch/retries.h"
 #include "troupe/fetch/web_request.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
-struct WebUrl;
+class CurlLoop;
+class PartnerGate;
+struct PartnerGates;
+struct RequestHead;
 
-class WebClient final : private kj::TaskSet::ErrorHandler {
+// The right to make one attempt. Further requests may wait until it is destroyed.
+class WebPlace {
+ public:
+  virtual ~WebPlace() noexcept(false) = default;
+};
+
+// Returns the error of an attempt without an answer: DISCONNECTED if the service cannot be reached,
+// OVERLOADED if it has not answered in time, and FAILED if a retry would not help.
+kj::Exception ErrorOfAttempt(const WebAttempt& attempt);
+
+// What Send() must know beside the request.
+struct WebSending {
+  RetryPolicy policy = {};
+  // How long somebody waits for the answer. If not set: the request's timeout. It bounds the wait
+  // for a place, and then the retries, except while the service says that it is still working.
+  std::optional<absl::Duration> patience = std::nullopt;
+  EarlierAttempts earlier = {};  // Those of an earlier execution.
+  bool may_be_repeated = false;  // Nobody knows whether there was an earlier execution.
+};
+
+class WebClient final {
  public:
   static WebClient& Of(Host& host) { return host.services().Get<WebClient>(host); }
   explicit WebClient(Host& host);
   ~WebClient() noexcept(false);
   KJ_DISALLOW_COPY(WebClient);
 
-  // Resolves to the answer, whatever its status is. Rejects with FAILED if the request is malformed
-  // or the answer is too large, with DISCONNECTED if the service cannot be reached, and with
-  // OVERLOADED if it does not answer in time. The error message names the service as
-  // WithoutSecrets() does. If the promise is dropped, the service may still do its work.
-  kj::Promise<WebAnswer> Send(WebRequest request);
+  // Makes attempts until one is final, or it must give up. Resolves to the last answer, whatever
+  // its status is, unless that would hide an attempt with an unknown outcome. Rejects as
+  // ErrorOfAttempt() says. If the promise is dropped, the service may still do its work.
+  kj::Promise<WebAnswer> Send(WebRequest request, WebSending sending = {});
 
-  // For tests: each attempt goes to `fake` instead of the network.
+  // The two parts of an attempt, for those who retry by themselves. Hold the place until the
+  // attempt has ended. Its timeout begins with Attempt().
+  Task<kj::Own<WebPlace>> WaitForPlace(std::string url);
+  Task<WebAttempt> Attempt(WebRequest request);
+
+  // Returns true if this cluster is a copy, and so must not send what was recorded at that time.
+  bool IsOfOriginal(absl::Time recorded) const;
+
+  void SetPartners(std::shared_ptr<PartnerGates> gates) { partners_ = std::move(gates); }
+  // For tests: each attempt goes to `fake` instead of the network. If that throws, the connection
+  // counts as broken.
   using Fake = std::function<Task<WebAnswer>(const WebRequest&)>;
   void SetFake(Fake fake) { fake_ = std::move(fake); }
 
  private:
-  using Addresses = std::vector<std::string>;
-  using Stream = kj::Own<kj::AsyncIoStream>;
-  struct Attempt;
-  struct Connection;
+  class Place;
 
-  Task<WebAnswer> SendWithRetries(WebRequest request);
-  kj::Promise<WebAnswer> TryInTime(Attempt& attempt, absl::Duration limit);
-  Task<WebAnswer> Try(Attempt& attempt);
-  Task<WebAnswer> Exchange(Attempt& attempt);
-  Task<Stream> Connect(Attempt& attempt);
-  Task<Addresses> LookUp(const WebUrl& url);
-  kj::Own<Connection> TakeIdle(const std::string& origin);
-  void KeepIdle(kj::Own<Connection> connection);
-  void taskFailed(kj::Exception&& error) override;
+  Task<WebAnswer> SendWithRetries(WebRequest request, WebSending sending);
+  Task<kj::Own<WebPlace>> WaitForPlaceUntil(std::string url, absl::Time end);
+  kj::Promise<WebAttempt> AskFake(const WebRequest& request);
+  kj::Promise<WebAttempt> AskService(const WebRequest& request, const RequestHead& head);
+  PartnerGate* FindGate(const std::string& origin) const;
 
   Host& host_;
   const size_t connections_max_;
   Fake fake_;
-  std::deque<kj::Own<Connection>> idle_;                 // The oldest is first.
+  std::shared_ptr<PartnerGates> partners_;               // May be null.
   FairShare connections_;                                // Among domains.
   std::map<std::string, FairShare> connections_within_;  // For each domain: among its origins.
-  FairShare resolver_threads_;                           // Among domains.
-  // The look-ups that are under way, by "name:port". All requests to a name share one.
-  std::map<std::string, kj::ForkedPromise<Addresses>> lookups_;
-  kj::TaskSet tasks_{*this};
+  kj::Own<CurlLoop> curl_;                               // Null before the first request.
 };
 
 }  // namespace troupe

@@ -33,13 +33,12 @@ struct WebRequest {
   // One of these replaces troupe's own header of that name: Host, User-Agent, Accept, Authorization
   // or Content-Type. A line break in a value is an error.
   WebHeaders headers = {};
-  absl::Duration timeout = absl::Seconds(10);  // For each attempt.
+  absl::Duration timeout = absl::Seconds(10);  // For each attempt, from when it is sent.
   // Whether to retry if the connection fails, if an attempt times out, or if the service answers
-  // 408, 429 or 5xx. Set this to false if a retried request would make the service do its work
-  // twice. A service that supports the header Idempotency-Key (an IETF draft) does the work only
-  // once if `headers` has this header.
+  // 408, 429 or 5xx, or 409 to a retry. Set this to false if the service ignores the header
+  // Idempotency-Key, and so would do its work twice. The request is then sent at most once.
   bool may_retry = true;
-  // The time limit for all attempts together. If not set: `timeout`, but see Fetch().
+  // If set, it replaces RetryPolicy::give_up_after.
   std::optional<absl::Duration> give_up_after = std::nullopt;
   // Says that the request changes nothing although its method is not GET, HEAD or OPTIONS, such as
   // a search that is sent by POST. Then it is no effect of the method that sends it.
@@ -58,7 +57,7 @@ std::string WithoutSecrets(std::string_view url);
 struct WebAnswer {
   unsigned status = 0;
   WebHeaders headers;
-  std::string body;  // At most 8 MiB.
+  std::string body;  // Decompressed, and at most 8 MiB.
 };
 
 inline bool SaysTryLater(const WebAnswer& answer) {

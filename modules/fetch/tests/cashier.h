@@ -24,8 +24,6 @@ class Cashier final : public kj::HttpService {
     listener_ = nullptr;
   }
 
-  void HangUp() { connections_.clear(); }
-
   kj::Promise<void> request(kj::HttpMethod, kj::StringPtr, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, Response& response) override {
     std::string key = absl::StrCat("no key ", requests);
@@ -36,6 +34,12 @@ class Cashier final : public kj::HttpService {
       auto [at, fresh] = receipts.try_emplace(key, order.cStr());
       if (fresh) ++charged[order.cStr()];
       EXPECT_EQ(at->second, order.cStr()) << "two orders have the same key";
+      const kj::TimePoint now = host_.timer().now();
+      if (const auto done = done_.try_emplace(key, now + work).first->second;
+          answers_conflicts && !fresh && now < done) {
+        ++conflicts;
+        return response.sendError(409, "Conflict", *table_);
+      }
       return host_.timer().afterDelay(work).then([this, busy, &response, receipt = at->second] {
         kj::HttpHeaders headers(*table_);
         const std::string text = busy ? "busy" : "receipt for " + receipt;
@@ -50,6 +54,8 @@ class Cashier final : public kj::HttpService {
   std::map<std::string, std::string> receipts;  // By idempotency key.
   std::map<std::string, int> charged;           // How often each order was charged.
   int requests = 0;
+  bool answers_conflicts = false;  // To a key whose work is not done.
+  int conflicts = 0;
   kj::Duration work = 20 * kj::MILLISECONDS;
 
  private:
@@ -62,6 +68,7 @@ class Cashier final : public kj::HttpService {
   }
 
   Host& host_;
+  std::map<std::string, kj::TimePoint> done_;  // By idempotency key.
   kj::HttpHeaderTable::Builder builder_;
   const kj::HttpHeaderId key_ = builder_.add("Idempotency-Key");
   const kj::Own<kj::HttpHeaderTable> table_ = builder_.build();

@@ -7,6 +7,7 @@
 #include "kj/compat/http.h"
 #include "puppet.h"
 #include "relay.h"
+#include "simulated_web.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/patterns/child_objects.h"
@@ -124,6 +125,7 @@ class FetchTest : public ClusterFixture {
     return {"timer", "activate", "deactivate", "read", "child"};
   }
   void BeginWithHostedTypes() {
+    registry_.With<SimulatedWeb>();
     Start({"a", "b", "c"});
     auto& machine = cluster_->world().AddMachine("cashier");
     cashier_ = std::make_unique<Cashier>(machine.control());
@@ -296,24 +298,34 @@ TEST_P(FetchTest, ACallToAPoolIsChargedOnceThoughItRunsAgain) {
   EXPECT_EQ(cashier_->charged["order"], 12);
 }
 
-// The service gets a request on a connection that was idle before, and closes the connection
-// without an answer. The client must not send the request again, because the service may have
-// charged already.
-TEST_P(FetchTest, ARequestThatMustNotBeRetriedIsSentOnceThoughTheConnectionFails) {
-  Begin();
-  auto& web = WebClient::Of(cluster_->world().machine("client").control());
-  const std::string address = url_;
-  const auto order = [&](const std::string& text) {
-    return web.Send(
-        {.url = address, .body = text, .headers = {{"Idempotency-Key", text}}, .may_retry = false});
-  };
-  EXPECT_EQ(cluster_->Await(order("first")).status, 200u);
-  cashier_->work = 1 * kj::SECONDS;
-  auto second = order("second").ignoreResult().eagerlyEvaluate(nullptr);
-  cluster_->Run(absl::Milliseconds(300));
-  cashier_->HangUp();
-  EXPECT_THAT(ErrorOf(kj::mv(second)), HasSubstr(WithoutSecrets(address)));
-  EXPECT_EQ(cashier_->requests, 2);
+TEST_P(FetchTest, AReplayWaitsWhileTheServiceIsStillWorking) {
+  int paid = 0;
+  BeginAndTell([&](ActorContext& context) -> Task<void> {
+    co_await context.Sleep(absl::Seconds(1));
+    co_await Pay(context, "order");
+    ++paid;
+  });
+  cashier_->work = 8 * kj::SECONDS;
+  cashier_->answers_conflicts = true;
+  ASSERT_TRUE(cluster_->RunUntil([&] { return cashier_->requests == 1; }));
+  cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("payer").id()));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return paid == 1; }, absl::Minutes(2)));
+  EXPECT_GT(cashier_->conflicts, 0);
+}
+
+TEST_P(FetchTest, AReplaySendsNothingThatIsTooOldOrMayNotBeRetried) {
+  BeginAndTell([this](ActorContext& context) -> Task<void> {
+    co_await context.Sleep(absl::Seconds(1));
+    co_await till_.Charge(context);
+  });
+  till_.request = {.url = url_, .body = "order", .may_retry = GetParam() % 2 == 0};
+  if (till_.request.may_retry) till_.request.give_up_after = absl::Milliseconds(50);
+  cashier_->work = 8 * kj::SECONDS;
+  ASSERT_TRUE(cluster_->RunUntil([&] { return cashier_->requests == 1; }));
+  cluster_->Pause(cluster_->PrimaryOf(client_->Get<Puppet>("payer").id()));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !till_.errors.empty(); }));
+  EXPECT_THAT(till_.errors[0], HasSubstr("its outcome is unknown"));
+  EXPECT_EQ(cashier_->requests, 1);
 }
 
 TEST_P(FetchTest, ManyActorsWaitForASlowServiceAtTheSameTime) {
@@ -338,7 +350,7 @@ TEST_P(FetchTest, RequestsBeyondTheShareOfAServiceWaitForTheirTurn) {
   const absl::Time start = host.clock().Now();
   std::vector<kj::Promise<WebAnswer>> sent;
   for (int i = 0; i < 20; ++i)
-    sent.push_back(WebClient::Of(host).Send({.url = url_, .body = "x", .may_retry = false}));
+    sent.push_back(SimulatedWeb::Of(host).Send({.url = url_, .body = "x", .may_retry = false}));
   sent.erase(sent.begin() + 2, sent.begin() + 6);  // Two have a place, and two wait.
   for (auto& one : sent) cluster_->Await(kj::mv(one));
   EXPECT_EQ((host.clock().Now() - start) / absl::Milliseconds(100), 16 / 4);
@@ -365,7 +377,7 @@ TEST_P(FetchTest, ARetryWaitsAsLongAsTheServiceAsks) {
 TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
   Begin();
   const auto url = absl::StrCat("http://", cluster_->world().Ip("a"), ":7100/webhooks/Kiosk/x/");
-  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  auto& web = SimulatedWeb::Of(cluster_->world().machine("client").control());
   const auto send = [&](const std::string& method,
                         const char* signature = "abc:", const char* body = "{not JSON") {
     return cluster_->Await(
@@ -390,7 +402,7 @@ TEST_P(FetchTest, ADownNodeSendsCallsThatItCannotPassOnElsewhere) {
   ASSERT_NE(out, map->nodes.end());
   std::string key = "x";
   while (cluster_->PrimaryOf({capnp::typeId<Kiosk>(), key}) == "a") key += "x";
-  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  auto& web = SimulatedWeb::Of(cluster_->world().machine("client").control());
   const auto url =
       absl::StrCat("http://", cluster_->AddressOf(out->name), "/actors/Kiosk/", key, "/look");
   const auto answer = cluster_->Await(web.Send({.url = url, .may_retry = false}), absl::Seconds(3));

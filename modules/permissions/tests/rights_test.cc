@@ -2,13 +2,13 @@
 #include "cluster_fixture.h"
 #include "relay.h"
 #include "seeds.h"
+#include "simulated_web.h"
 #include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/worker/client_identity.h"
 #include "troupe/actors/worker/redaction.h"
-#include "troupe/fetch/web_client.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/permissions/authorization.h"
@@ -56,7 +56,7 @@ class RightsTest : public ClusterFixture {
   WebAnswer Page(const std::string& path, const std::string& token = "") {
     WebRequest request{absl::StrCat("http://", Address(), path)};
     if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
-    return cluster_->Await(WebClient::Of(host()).Send(std::move(request)));
+    return cluster_->Await(SimulatedWeb::Of(host()).Send(std::move(request)));
   }
   Payload Status() { return cluster_->Await(ClientAccess(*client_).Status("a", absl::Seconds(2))); }
   uint64_t Activations() {
