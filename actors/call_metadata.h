@@ -19,6 +19,7 @@ namespace troupe {
 
 inline constexpr char kAuthorization[] = "authorization";  // Metadata key of a client's token.
 inline constexpr char kTraceparent[] = "traceparent";      // Metadata key of the trace context.
+inline constexpr char kTracestate[] = "tracestate";        // Of what tracers add to that context.
 inline constexpr size_t kMetadataMax = 16;                 // Entries per call.
 inline constexpr size_t kMetadataKeyBytesMax = 64;         // Bytes per key.
 inline constexpr size_t kCallMetadataBytesMax = 4 << 10;   // Bytes of a call's keys and values.

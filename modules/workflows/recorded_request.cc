@@ -92,14 +92,15 @@ size_t StartOfPath(const std::string& url) {
 
 std::string RecordedRequest::Encode() const {
   return recorded::Encode(RequestMembers(MembersOf(request))) +
-         recorded::Encode(KeyMembers(key_lifetime, key_used_since));
+         recorded::Encode(KeyMembers(key_lifetime, key_used_since)) + recorded::Encode(noted_at);
 }
 
 RecordedRequest RecordedRequest::Decode(std::string_view bytes) {
   RecordedRequest out;
   MembersOf(out.request) = recorded::Take<RequestMembers>(bytes, {});
   if (!bytes.empty())
-    std::tie(out.key_lifetime, out.key_used_since) = recorded::Decode<KeyMembers>(bytes);
+    std::tie(out.key_lifetime, out.key_used_since) = recorded::Take<KeyMembers>(bytes, {});
+  if (!bytes.empty()) out.noted_at = recorded::Decode<absl::Time>(bytes);
   return out;
 }
 
@@ -125,7 +126,7 @@ void RecordedRequest::DropKey() {
 }
 
 bool RecordedRequest::MayBeForgotten(absl::Time now) const {
-  return key_used_since && now + request.timeout > *key_used_since + key_lifetime;
+  return key_used_since && now >= EndOfKey(*key_used_since, key_lifetime);
 }
 
 std::string RecordedRequest::Show() const {

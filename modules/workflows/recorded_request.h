@@ -8,12 +8,10 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "troupe/fetch/retries.h"
 #include "troupe/fetch/web_request.h"
-#include "troupe/workflows/retry_policy.h"
 
 namespace troupe::workflows {
-
-inline constexpr char kIdempotencyKeyHeader[] = "Idempotency-Key";
 
 size_t StartOfPath(const std::string& url);  // Returns where the path of a URL begins.
 
@@ -23,6 +21,8 @@ struct RecordedRequest {
   // Set if its headers have the idempotency key of earlier attempts whose outcome is unknown: when
   // the first of these has begun.
   std::optional<absl::Time> key_used_since = std::nullopt;
+  // When its workflow has noted it, or has made the step from whose answer it is made.
+  absl::Time noted_at = absl::InfinitePast();
 
   std::string Encode() const;
   static RecordedRequest Decode(std::string_view bytes);

@@ -12,37 +12,40 @@
 #include <vector>
 
 #include "troupe/actors/actor.h"
+#include "troupe/fetch/retries.h"
 #include "troupe/runtime/log.h"
-#include "troupe/workflows/retry_policy.h"
 
 namespace troupe {
 class Host;
-}
+class WebPlace;
+}  // namespace troupe
 
 namespace troupe::workflows {
 
 class Steps;
 
 // Whether a step has changed something, which decides whether its compensation runs.
-enum class Effect : uint16_t { kUnknown, kTaken, kNone };
+using Effect = OutsideEffect;
 
-// How one attempt of an effect outside the cluster has ended. An attempt may also reject: a FAILED
-// error is final, and any other is retried.
+// How one attempt of an effect outside the cluster has ended.
 struct Attempted {
   std::string value = {};
-  Effect effect = Effect::kTaken;
-  std::shared_ptr<const Error> error = nullptr;              // Null if it has a value.
-  std::optional<absl::Duration> retry_after = std::nullopt;  // If set, the error is temporary.
+  Effect effect = Effect::kTaken;                // Of all attempts so far.
+  std::shared_ptr<const Error> error = nullptr;  // Null if it has a value.
+  std::optional<Retry> retry = std::nullopt;     // If set, the error is temporary.
 };
-struct Earlier {
-  uint32_t failures = 0;  // The attempts that have failed. One that a failover has lost is not.
-  bool may_have_left = false;  // An earlier attempt may have reached the service.
-};
-using Attempt = std::function<kj::Promise<Attempted>(Host& host, std::string key, Earlier earlier)>;
 
-// A compensation. All but `run` and `noted` goes into the history.
+// How an effect is attempted.
+struct Attempt {
+  std::function<kj::Promise<Attempted>(Host& host, std::string key, EarlierAttempts earlier)> make;
+  // Waits until an attempt may begin. Null if it always may.
+  std::function<Task<kj::Own<WebPlace>>(Host& host)> wait_for_place = nullptr;
+};
+
+// A compensation. Its kind, name and arguments go into the history.
 struct Undo {
-  enum class Kind : uint8_t { kCall, kRequest, kStep, kFunction };
+  // A kRequestOfAnswer becomes a kRequest when its step has been answered.
+  enum class Kind : uint8_t { kCall, kRequest, kStep, kFunction, kRequestOfAnswer };
   // Gets the recorded `arguments`, and the effect of the step that it undoes.
   using Run = std::function<Task<void>(Steps& steps, std::string arguments, Effect effect)>;
 
@@ -52,6 +55,8 @@ struct Undo {
   std::string arguments;
   Run run = nullptr;                 // A call needs none.
   std::vector<uint32_t> noted = {};  // The steps that have noted it.
+  // For a kRequestOfAnswer: makes the arguments from the value of its step.
+  std::function<std::string(std::string_view answer)> complete = nullptr;
 };
 
 class Steps {

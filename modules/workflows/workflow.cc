@@ -1,5 +1,9 @@
 #include "troupe/workflows/workflow.h"
 
+#include <algorithm>
+#include <stdexcept>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/fetch/recorded_answer.h"
@@ -13,7 +17,6 @@ namespace troupe {
 namespace {
 
 using workflows::Attempted;
-using workflows::Earlier;
 using workflows::Effect;
 using workflows::RecordedRequest;
 using workflows::StartOfPath;
@@ -23,93 +26,98 @@ using workflows::StartOfPath;
 constexpr internal::ErrorClass kCancelledClass{
     .id = 1, .raise = [](const kj::Exception&) { throw Cancelled(); }, .is_cancellation = true};
 
-// These statuses say nothing about an earlier attempt, because the service has not looked at it.
-bool IsBlind(unsigned status) {
-  return status == 401 || status == 403 || status == 404 || status == 409;
+Attempted ErrorOfEffect(kj::Exception error, Effect effect, std::optional<Retry> retry = {}) {
+  return {.effect = effect, .error = std::make_shared<Error>(kj::mv(error)), .retry = retry};
 }
 
-Attempted Refusal(const std::string& url, const WebAnswer& answer) {
-  const std::string words = absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
-                                         answer.body.substr(0, 200));
-  return {.effect = Effect::kUnknown, .error = std::make_shared<Error>(Failed(words))};
+kj::Exception Refusal(const std::string& url, const WebAnswer& answer) {
+  return Failed(absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
+                             answer.body.substr(0, 200)));
 }
 
-// Decides about an answer that is not retried anyway.
-using Judge = std::function<Attempted(const WebRequest&, const WebAnswer&, Earlier)>;
-
-Attempted JudgeStep(const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
-  constexpr uint32_t kAttemptsAtConflict = 10;
-  const unsigned status = answer.status;
-  // A service answers 409 while it still works on an earlier attempt with the same key.
-  if (earlier.may_have_left && status == 409 && earlier.failures + 1 < kAttemptsAtConflict) {
-    Attempted refusal = Refusal(sent.url, answer);
-    refusal.retry_after = absl::Seconds(1);
-    return refusal;
-  }
-  if (status < 400) return {EncodeAnswer(answer), Effect::kTaken};
-  return {EncodeAnswer(answer),
-          earlier.may_have_left && IsBlind(status) ? Effect::kUnknown : Effect::kNone};
-}
-
-// A client has chosen the text, and a malformed header would make the request fail.
+// A client has chosen the texts, and a malformed header would make the request fail.
 void AddTrace(const CallMetadata& of_start, WebHeaders& headers) {
   constexpr size_t kTraceparentBytes = 55;
-  const std::string_view trace = of_start.Find(kTraceparent);
-  if (trace.size() == kTraceparentBytes &&
-      trace.find_first_not_of("0123456789abcdef-") == trace.npos &&
-      FindHeader(headers, kTraceparent).empty())
-    headers.emplace_back(kTraceparent, trace);
+  const std::string_view trace = of_start.Find(kTraceparent), state = of_start.Find(kTracestate);
+  if (trace.size() != kTraceparentBytes ||
+      trace.find_first_not_of("0123456789abcdef-") != trace.npos ||
+      !FindHeader(headers, kTraceparent).empty())
+    return;
+  headers.emplace_back(kTraceparent, trace);
+  if (!state.empty() && std::ranges::all_of(state, absl::ascii_isprint))
+    headers.emplace_back(kTracestate, state);
 }
 
-// `is_too_late` is asked before each attempt, with the cluster's time.
+// What is special to a request that is a step, or to one that is a compensation.
+struct Purpose {
+  // Decides about an answer that the rules of retries.h do not retry.
+  std::function<Attempted(const WebAnswer&, const AttemptVerdict&, uint32_t failures)> judge;
+  // When its key was first sent, if that was before this step.
+  std::optional<absl::Time> key_used_since = std::nullopt;
+  absl::Time noted_at = absl::InfiniteFuture();  // Of a compensation.
+};
+
 kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
-                              Judge judge, std::function<bool(absl::Time)> is_too_late = nullptr) {
-  const bool is_sent_once = !std::exchange(request.may_retry, false);
-  if (is_sent_once) policy.attempts_max = 1;
+                              Purpose purpose) {
+  if (request.give_up_after) policy.give_up_after = *request.give_up_after;
+  if (!request.may_retry) policy.attempts_max = 1;
+  if (!HasEffect(request)) policy.key_lifetime = absl::InfiniteDuration();
   AddTrace(steps.metadata(), request.headers);
   // Hosts and headers are settings, which may change while a workflow waits.
   const std::string what = absl::StrCat(
       request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);
   const std::string name = "request to " + WithoutSecrets(request.url);
-  auto attempt = [request = std::move(request), judge, is_sent_once, is_too_late](
-                     Host& host, std::string key, Earlier earlier) -> kj::Promise<Attempted> {
-    if (is_sent_once && earlier.may_have_left)
-      return Failed("the request may have been sent before a failover, and may not be retried");
-    if (is_too_late && is_too_late(ClusterClock::Of(host).Now()))
-      return Failed(
-          "the request is not sent again, because the service may have forgotten its key");
+  auto wait = [url = request.url](Host& host) { return WebClient::Of(host).WaitForPlace(url); };
+  auto make = [request = std::move(request), purpose, lifetime = policy.key_lifetime](
+                  Host& host, std::string key, EarlierAttempts earlier) -> kj::Promise<Attempted> {
+    if (!request.may_retry && earlier.may_have_left) return Failed(kNotSentAgain);
+    if (WebClient::Of(host).IsOfOriginal(purpose.noted_at))
+      return ErrorOfEffect(Failed(kNotSentByCopy), Effect::kNone);
+    if (purpose.key_used_since) {
+      if (ClusterClock::Of(host).Now() >= EndOfKey(*purpose.key_used_since, lifetime))
+        return Failed(
+            "the request is not sent again, because the service may have forgotten its key");
+      earlier.may_have_left = true;
+    }
     WebRequest sent = request;
-    if (FindHeader(sent.headers, workflows::kIdempotencyKeyHeader).empty())
-      sent.headers.emplace_back(workflows::kIdempotencyKeyHeader, key);
-    auto answered = [&host, request, judge, earlier](WebAnswer&& answer) {
-      if (!SaysTryLater(answer)) return judge(request, answer, earlier);
-      Attempted refusal = Refusal(request.url, answer);
-      refusal.retry_after = RetryAfter(answer, host.clock().WallNow()).value_or(absl::Duration());
-      return refusal;
+    if (FindHeader(sent.headers, kIdempotencyKeyHeader).empty())
+      sent.headers.emplace_back(kIdempotencyKeyHeader, key);
+    auto ended = [&host, url = request.url, judge = purpose.judge, earlier](WebAttempt&& attempt) {
+      const AttemptVerdict verdict = JudgeAttempt(attempt, earlier, ClusterClock::Of(host).Now());
+      if (attempt.answer && !verdict.retry)
+        return judge(*attempt.answer, verdict, earlier.failures);
+      return ErrorOfEffect(attempt.answer ? Refusal(url, *attempt.answer) : ErrorOfAttempt(attempt),
+                           verdict.effect, verdict.retry);
     };
-    return WebClient::Of(host).Send(std::move(sent)).then(std::move(answered));
+    return WebClient::Of(host).Attempt(std::move(sent)).AsPromise().then(std::move(ended));
   };
-  return steps.Perform(name, what, policy, std::move(attempt));
+  return steps.Perform(name, what, policy, {std::move(make), std::move(wait)});
 }
 
 // All attempts belong to one step, and so have one key. Otherwise a service might refund twice.
 Task<void> SendUndo(workflows::Steps& steps, const std::string& arguments, RetryPolicy policy,
                     Effect of_step) {
   const RecordedRequest undo = RecordedRequest::Decode(arguments);
-  auto judge = [of_step, has_old_key = undo.key_used_since.has_value()](
-                   const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
+  policy.key_lifetime = undo.key_lifetime;
+  auto judge = [of_step, url = undo.request.url](const WebAnswer& answer,
+                                                 const AttemptVerdict& verdict, uint32_t failures) {
     const unsigned status = answer.status;
     const bool finds_nothing = status == 404 || status == 410;
     if (status < 300 || (finds_nothing && of_step == Effect::kUnknown)) return Attempted();
-    Attempted refusal = Refusal(sent.url, answer);
-    const bool may_have_run = (earlier.may_have_left || has_old_key) && IsBlind(status);
-    if (status >= 400 && !may_have_run) refusal.effect = Effect::kNone;
-    if (earlier.failures + 1 < workflows::kUndoAttempts)
-      refusal.retry_after = workflows::PauseOfUndo(earlier.failures);
-    return refusal;
+    std::optional<Retry> retry;
+    if (!verdict.says_final && failures + 1 < workflows::kUndoAttempts)
+      retry = Retry{workflows::PauseOfUndo(failures)};
+    return ErrorOfEffect(Refusal(url, answer), status < 400 ? Effect::kUnknown : verdict.effect,
+                         retry);
   };
-  auto is_too_late = [undo](absl::Time now) { return undo.MayBeForgotten(now); };
-  return Send(steps, undo.request, policy, judge, std::move(is_too_late)).ignoreResult();
+  return Send(steps, undo.request, policy, {judge, undo.key_used_since, undo.noted_at})
+      .ignoreResult();
+}
+
+workflows::Undo::Run RunOfRequest(RetryPolicy policy) {
+  return [policy](workflows::Steps& steps, std::string arguments, Effect effect) {
+    return SendUndo(steps, arguments, policy, effect);
+  };
 }
 
 }  // namespace
@@ -133,19 +141,37 @@ void workflows::ThrowTimedOut(const char* signal) {
 }
 
 Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy) {
-  return Send(flow.steps_, std::move(request), policy, JudgeStep).then([](std::string&& bytes) {
+  const auto judge = [](const WebAnswer& answer, const AttemptVerdict& verdict, uint32_t) {
+    return Attempted{EncodeAnswer(answer), verdict.effect};
+  };
+  return Send(flow.steps_, std::move(request), policy, {judge}).then([](std::string&& bytes) {
     return DecodeAnswer(bytes);
   });
 }
 
 Compensation Workflow::Later(WebRequest request, RetryPolicy policy) {
   std::string name = "request to " + WithoutSecrets(request.url);
-  workflows::Undo undo{workflows::Undo::Kind::kRequest, std::move(name), "",
-                       RecordedRequest{std::move(request), policy.key_lifetime}.Encode()};
-  undo.run = [policy](workflows::Steps& steps, std::string arguments, Effect effect) {
-    return SendUndo(steps, arguments, policy, effect);
+  if (request.give_up_after) policy.give_up_after = *request.give_up_after;
+  return Compensation({workflows::Undo::Kind::kRequest, std::move(name), "",
+                       RecordedRequest{std::move(request), policy.key_lifetime}.Encode(),
+                       RunOfRequest(policy)});
+}
+
+Compensation Workflow::LaterFromAnswer(std::function<WebRequest(const WebAnswer&)> make,
+                                       RetryPolicy policy) {
+  workflows::Undo undo{workflows::Undo::Kind::kRequestOfAnswer, "request made from an answer", "",
+                       "", RunOfRequest(policy)};
+  undo.complete = [make = std::move(make), policy](std::string_view answer) {
+    return RecordedRequest{make(DecodeAnswer(answer)), policy.key_lifetime}.Encode();
   };
   return Compensation(std::move(undo));
+}
+
+void Workflow::RequireNoAnswer(const Compensation& undo) {
+  if (undo.undo_ == nullptr || undo.undo_->complete == nullptr) return;
+  throw std::logic_error(
+      "a compensation that is made from an answer belongs to a request: write "
+      "flow.Undoable(Fetch(flow, request), compensation)");
 }
 
 Task<void> workflows::SendRecordedRequest(Steps& steps, std::string arguments, Effect effect) {
@@ -156,7 +182,7 @@ kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::stri
                                                 std::function<std::string(std::string)> work,
                                                 RetryPolicy policy) {
   auto attempt = [work = std::move(work), code = UserCode::Current()](Host& host, std::string key,
-                                                                      Earlier) {
+                                                                      EarlierAttempts) {
     auto ended = std::make_shared<Attempted>();
     auto run = [ended, work, key] {
       try {
@@ -168,16 +194,14 @@ kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::stri
     };
     auto retry = [](kj::Exception&& error) {
       const kj::Exception last = Failed(Words(error));
-      return Attempted{.effect = Effect::kUnknown,
-                       .error = std::make_shared<Error>(IsBug(error) ? AsBug(last) : kj::cp(last)),
-                       .retry_after = absl::ZeroDuration()};
+      return ErrorOfEffect(IsBug(error) ? AsBug(last) : kj::cp(last), Effect::kUnknown, Retry());
     };
     const UserCode::Scope scope(code);  // The work counts for the share of the actor's type.
     return host.Offload(code.Carry(std::move(run)))
         .then([ended] { return std::move(*ended); }, retry);
   };
   const std::string shown = absl::StrCat("effect \"", std::string(name), "\"");
-  return steps_.Perform(shown, shown + tag, policy, std::move(attempt));
+  return steps_.Perform(shown, shown + tag, policy, {std::move(attempt)});
 }
 
 Task<void> Workflow::Sleep(absl::Duration time) {

@@ -34,10 +34,11 @@
 #include "troupe/actors/checks_rows.h"
 #include "troupe/actors/module.h"
 #include "troupe/actors/names/workflow_ids.h"
+#include "troupe/fetch/retry_policy.h"
 #include "troupe/fetch/web_request.h"
+#include "troupe/json/json.h"
 #include "troupe/workflows/race.h"
 #include "troupe/workflows/recorded_value.h"
-#include "troupe/workflows/retry_policy.h"
 #include "troupe/workflows/started.h"
 #include "troupe/workflows/steps.h"
 #include "troupe/workflows/workflows.capnp.h"
@@ -79,12 +80,15 @@ class Received {
 // Undoable() or OnFailure(). Copies stand for the same compensation.
 class Compensation {
  public:
-  // For `flow.Later(account).Deposit(5)`.
+  // For `flow.Later(account).Deposit(5)`, also if that is kept in a variable.
   template <typename T>
-  Compensation(Task<T>&& call) {
+  Compensation(Task<T>& call) {
     auto promise = kj::mv(call).AsPromise();
     undo_ = workflows::UndoOf(kj::_::PromiseNode::from(promise));
+    call = Task<T>(kj::mv(promise));
   }
+  template <typename T>
+  Compensation(Task<T>&& call) : Compensation(call) {}
 
  private:
   friend class Workflow;
@@ -126,7 +130,8 @@ template <typename Work>
 constexpr void RequireCapturesByValue() {
   static_assert(CapturesByValue<Work>,
                 "a replay skips this lambda, so it must not capture by reference: return what the "
-                "workflow needs. If it captures a map, a set or a struct with one, which look the "
+                "workflow needs, and capture a provided object by pointer, as in [db = &db]. If it "
+                "captures a map, a set or a struct with one, which look the "
                 "same to this check, pass that as an argument after the lambda");
 }
 
@@ -271,6 +276,14 @@ class Workflow {
   // happened, 404 and 410 say that there is nothing to undo. The history keeps the whole request,
   // with its headers.
   Compensation Later(WebRequest request, RetryPolicy policy = RetryPolicy());
+  // The same, but `make(answer)` returns the request once the step has succeeded, for example with
+  // the id of the payment. Pass the result to Undoable(), together with a Fetch().
+  template <std::invocable<const WebAnswer&> Make>
+  Compensation Later(Make make, RetryPolicy policy = RetryPolicy()) {
+    static_assert(workflows::CapturesByValue<Make>,
+                  "this lambda may run after the function has ended, so it must capture by value");
+    return LaterFromAnswer(std::move(make), policy);
+  }
   // Calls a lambda without captures, which is either a step, `[](ShopActor& self, int n) {...}`, or
   // a function that may do and await all that a workflow may: `[](Workflow& flow, int n) ->
   // Task<void> {...}`.
@@ -282,6 +295,7 @@ class Workflow {
   template <typename T>
   Task<T> Undoable(Task<T> step, const Compensation& undo) {
     auto promise = kj::mv(step).AsPromise();
+    if constexpr (!std::is_same_v<T, WebAnswer>) RequireNoAnswer(undo);
     steps_.Note(undo.undo_.get(), &kj::_::PromiseNode::from(promise));
     return promise;
   }
@@ -291,7 +305,10 @@ class Workflow {
                   "a child that fails or is cancelled compensates itself: pass its Result()");
   }
   // Notes `undo` for something that has happened, such as a Step().
-  void OnFailure(const Compensation& undo) { steps_.Note(undo.undo_.get(), nullptr); }
+  void OnFailure(const Compensation& undo) {
+    RequireNoAnswer(undo);
+    steps_.Note(undo.undo_.get(), nullptr);
+  }
   void Withdraw(const Compensation& undo) { steps_.Withdraw(undo.undo_.get()); }
   void Commit() { steps_.Commit(); }  // Withdraws all compensations so far.
 
@@ -303,9 +320,9 @@ class Workflow {
 
   // A marker, by which code can change while workflows wait (docs/guide/updates.md). Put the new
   // steps under `if (flow.Patched("name of the change"))`, and the old ones under `else`. A
-  // workflow always gets the same answer for one name. It is true, unless the workflow had passed
-  // the first such call in a build without it. Then it is the answer that fits the workflow's
-  // history.
+  // workflow always gets the same answer for one name. It is true, unless the marker is off, as it
+  // is during its rollout, or the workflow had passed the first such call in a build without it.
+  // Then it is the answer that fits the workflow's history.
   bool Patched(std::string_view change) { return steps_.Patched(change); }
 
  protected:
@@ -345,6 +362,9 @@ class Workflow {
   static std::tuple<const T&...> Refs(const std::tuple<T...>& values) {
     return values;
   }
+  static Compensation LaterFromAnswer(std::function<WebRequest(const WebAnswer&)> make,
+                                      RetryPolicy policy);
+  static void RequireNoAnswer(const Compensation& undo);
   kj::Promise<std::string> RunElsewhere(std::string_view name, std::string tag,
                                         std::function<std::string(std::string)> work,
                                         RetryPolicy policy);
@@ -376,9 +396,9 @@ class WorkflowOf : public Workflow {
   }
 };
 
-// Sends an HTTP request, with the same Idempotency-Key in each attempt. Retries it if there is no
-// answer, or the status is 408, 429 or from 500 on, but not before the time that Retry-After names.
-// Any other status is an answer, and from 400 on, it says that the request has had no effect.
+// Sends an HTTP request, with the same Idempotency-Key in each attempt. Retries it as
+// WebRequest::may_retry says, and throws if it gives that up. Returns any other answer, whatever
+// its status is.
 Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy = RetryPolicy());
 
 // ---- For the methods of an actor with workflows. These are part of the running turn.

@@ -1,6 +1,6 @@
 #include "troupe/workflows/run/effects.h"
 
-#include "troupe/runtime/backoff.h"
+#include "troupe/fetch/web_client.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/host.h"
 
@@ -24,7 +24,15 @@ Attempted GivenUp(bool may_have_begun) {
 
 }  // namespace
 
+// The limits count from the first attempt, and so do not hold for it.
+EarlierAttempts Effects::Entry::earlier() const {
+  const bool has_tried = may_have_begun || step.failures > 0;
+  return {step.failures, may_have_begun,
+          has_tried ? absl::FromUnixNanos(step.began) : absl::InfiniteFuture()};
+}
+
 void Effects::Add(uint32_t number, Open effect) {
+  if (effect.step.link == kNothingHasLeft) effect.may_have_begun = false;
   queue_.emplace(effect.step.due, number);
   entries_.emplace(number, Entry{std::move(effect)});
 }
@@ -32,7 +40,20 @@ void Effects::Add(uint32_t number, Open effect) {
 void Effects::GiveUp(uint32_t number) {
   Entry& entry = entries_.at(number);
   entry.given_up = true;
+  if (!entry.stops()) return;
+  entry.leaves_queue.Fulfill();
   if (queue_.erase({entry.step.due, number}) > 0) queue_.emplace(entry.step.due = 0, number);
+}
+
+void Effects::NeedAnswer(uint32_t number) {
+  if (const auto found = entries_.find(number); found != entries_.end())
+    found->second.needs_answer = true;
+}
+
+void Effects::NeedNoAnswers() {
+  for (auto& [number, entry] : entries_) {
+    if (std::exchange(entry.needs_answer, false) && entry.given_up) GiveUp(number);
+  }
 }
 
 void Effects::Remove(uint32_t number) {
@@ -56,30 +77,76 @@ void Effects::StartDue(Owner& owner) {
     const uint32_t number = queue_.extract(queue_.begin()).value().second;
     Entry& entry = entries_.at(number);
     ++running_;
-    if (entry.given_up) {
-      End(number, entry, GivenUp(entry.may_have_begun));
+    if (std::optional<Attempted> why = WhyNoAttempt(owner, entry)) {
+      End(number, entry, *std::move(why));
     } else {
       entry.attempting = MakeAttempt(owner, number, entry).AsPromise();
     }
   }
 }
 
+// Returns how an effect ends whose next attempt must not begin.
+std::optional<Attempted> Effects::WhyNoAttempt(Owner& owner, const Entry& entry) const {
+  if (entry.stops()) return GivenUp(entry.may_have_begun);
+  const auto ended = [&entry](kj::Exception error) {
+    return Attempted{.effect = entry.may_have_begun ? Effect::kUnknown : Effect::kNone,
+                     .error = std::make_shared<Error>(kj::mv(error))};
+  };
+  if (WebClient::Of(owner.host()).IsOfOriginal(absl::FromUnixNanos(entry.step.began)))
+    return ended(Failed(kNotSentByCopy));
+  if (owner.Now() < EndOfAttempts(entry.policy, entry.earlier())) return std::nullopt;
+  return ended(entry.step.failures > 0 ? DecodeError(entry.step.value) : Failed(kTooLateToSend));
+}
+
+// A first attempt may wait for hours. Its step says so meanwhile, so that a failover does not make
+// its outcome unknown. Returns null if the effect is given up.
+Task<kj::Own<WebPlace>> Effects::WaitForPlace(Owner& owner, uint32_t number, Entry& entry) {
+  auto placed = entry.attempt.wait_for_place(owner.host());
+  if (placed.Returned() != nullptr) return placed;
+  if (!entry.may_have_begun && entry.step.failures == 0 &&
+      std::exchange(entry.step.link, kNothingHasLeft) != kNothingHasLeft)
+    Rewrite(owner, number);
+  auto left = entry.leaves_queue.MakePromise().then([] { return kj::Own<WebPlace>(); });
+  return kj::mv(placed).AsPromise().exclusiveJoin(kj::mv(left));
+}
+
+void Effects::Rewrite(Owner& owner, uint32_t number) {
+  to_rewrite_.push_back(number);
+  owner.OnAttemptEnd(id_);
+}
+
 Task<void> Effects::MakeAttempt(Owner& owner, uint32_t number, Entry& entry) {
   auto step_is_safe = owner.StepsAreSafe();
   co_await step_is_safe;
+  kj::Own<WebPlace> place;
+  if (entry.attempt.wait_for_place && !entry.stops()) {
+    auto placed = WaitForPlace(owner, number, entry);
+    place = co_await placed;
+  }
+  if (entry.step.link == kNothingHasLeft && !entry.stops()) {
+    entry.step.link = kNoStep;
+    entry.step.began = absl::ToUnixNanos(owner.Now());
+    auto rewritten = entry.rewritten.MakePromise();
+    Rewrite(owner, number);
+    co_await rewritten;
+    auto mark_is_gone = owner.StepsAreSafe();
+    co_await mark_is_gone;
+  }
   auto attempt = kj::evalNow([&]() -> kj::Promise<Attempted> {
-    if (entry.given_up) return GivenUp(entry.may_have_begun);
-    return entry.attempt(owner.host(), entry.key,
-                         {entry.step.failures, std::exchange(entry.may_have_begun, true)});
+    if (std::optional<Attempted> why = WhyNoAttempt(owner, entry)) return *std::move(why);
+    const EarlierAttempts earlier = entry.earlier();
+    entry.may_have_begun = true;
+    return entry.attempt.make(owner.host(), entry.key, earlier);
   });
   auto outcome = co_await Settled(attempt);
+  place = nullptr;
   Attempted attempted;
   if (outcome.ok()) {
     attempted = std::move(outcome.value());
   } else {
     attempted.effect = Effect::kUnknown;
     attempted.error = std::make_shared<Error>(kj::cp(outcome.error()));
-    if (attempted.error->kind() != ErrorKind::kFailed) attempted.retry_after = absl::Duration();
+    if (attempted.error->kind() != ErrorKind::kFailed) attempted.retry = Retry();
   }
   End(number, entry, std::move(attempted));
   owner.OnAttemptEnd(id_);
@@ -90,31 +157,27 @@ void Effects::End(uint32_t number, Entry& entry, Attempted attempted) {
   ended_.push_back(number);
 }
 
-// Returns nothing if the attempt that has just ended is the last one.
-std::optional<int64_t> Effects::NextAttempt(Owner& owner, const Entry& entry) const {
-  const RetryPolicy& policy = entry.policy;
-  const std::optional<absl::Duration> least = entry.ended->retry_after;
-  if (!least || entry.step.failures + 1 >= policy.attempts_max) return std::nullopt;
-  const absl::Time now = owner.Now();
-  if (now + *least >= absl::FromUnixNanos(entry.step.began) + policy.give_up_after)
-    return std::nullopt;
-  const Backoff backoff{std::max(policy.pause_min, absl::Milliseconds(1)), policy.pause_max};
-  const absl::Duration pause =
-      backoff.Doubled(entry.step.failures) * (0.5 + owner.host().random().Unit() / 2);
-  return absl::ToUnixNanos(now + std::max(pause, *least));
-}
-
 void Effects::Store(Owner& owner, Histories& histories) {
+  for (const uint32_t number : std::exchange(to_rewrite_, {})) {
+    Entry& entry = entries_.at(number);
+    histories.Write(id_, number, entry.step);
+    entry.rewritten.Fulfill();
+  }
   if (ended_.empty()) return;
   Record record = histories.Find(id_).value();
   for (const uint32_t number : std::exchange(ended_, {})) {
     Entry& entry = entries_.at(number);
     --running_;
     entry.attempting = nullptr;
-    if (entry.given_up && entry.ended->retry_after) entry.ended = GivenUp(true);
-    const std::optional<int64_t> next = NextAttempt(owner, entry);
     Attempted ended = *std::exchange(entry.ended, std::nullopt);
     if (ended.effect == Effect::kNone) entry.may_have_begun = false;
+    if (ended.retry && entry.stops()) ended = GivenUp(entry.may_have_begun);
+    const EarlierAttempts so_far{entry.step.failures + 1, entry.may_have_begun,
+                                 absl::FromUnixNanos(entry.step.began)};
+    const std::optional<absl::Time> next =
+        ended.retry ? NextAttempt(entry.policy, so_far, *ended.retry, owner.Now(),
+                                  owner.host().random().Unit())
+                    : std::nullopt;
     if (!next) {
       if (entry.step.failures >= kFailuresWorthShowing)
         owner.NoteFailing(id_, number, entry.step, absl::InfinitePast());
@@ -125,12 +188,14 @@ void Effects::Store(Owner& owner, Histories& histories) {
       continue;
     }
     Step& step = entry.step;
-    queue_.emplace(step.due = *next, number);
+    queue_.emplace(step.due = absl::ToUnixNanos(*next), number);
     step.value = EncodeError(*ended.error);
-    if (++step.failures >= 5)
+    // A service that says for a short while that it is working has no trouble.
+    const bool is_awaited = ended.retry->still_working && *next < so_far.first + absl::Minutes(1);
+    if (++step.failures >= 5 && !is_awaited)
       owner.Warn("an effect of a workflow keeps failing", id_, Describe(step));
-    if (step.failures >= kFailuresWorthShowing)
-      owner.NoteFailing(id_, number, step, absl::FromUnixNanos(*next) + kAttemptTakes);
+    if (step.failures >= kFailuresWorthShowing && !is_awaited)
+      owner.NoteFailing(id_, number, step, *next + kAttemptTakes);
     histories.Write(id_, number, step);
     record.due = absl::ToUnixNanos(owner.Now());  // A turn finds out what it waits for now.
     histories.Write(id_, record);

@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 
+#include "troupe/runtime/recycled_promise.h"
 #include "troupe/workflows/run/history.h"
 
 namespace troupe::workflows {
@@ -37,7 +38,7 @@ class Effects {
     RetryPolicy policy;
     Attempt attempt;
     // False only if this object knows that each attempt so far was refused, or that none has left.
-    // Attempts are not recorded, so that is never known for a step that a replay finds.
+    // Attempts are not recorded, so a replay knows that only of a step that waits for a place.
     bool may_have_begun = true;
   };
 
@@ -45,7 +46,11 @@ class Effects {
 
   // ---- In a turn
   void Add(uint32_t number, Open effect);
-  void GiveUp(uint32_t number);  // Lets a running attempt end, and makes no further one.
+  // Lets a running attempt end, and makes no further one, unless the answer is needed.
+  void GiveUp(uint32_t number);
+  // Its compensation is made from its answer. So once it may have left, it is never given up early.
+  void NeedAnswer(uint32_t number);
+  void NeedNoAnswers();          // An operator does not want to wait for them.
   void Remove(uint32_t number);  // The workflow has heard its outcome.
   const Step& StepOf(uint32_t number) const { return entries_.at(number).step; }
   // Returns when the workflow must have a turn, to begin an attempt or in case one gets lost.
@@ -59,18 +64,27 @@ class Effects {
  private:
   struct Entry : Open {
     bool given_up = false;
+    bool needs_answer = false;
+    Fulfiller<void> leaves_queue = {};  // While it waits for a place.
+    Fulfiller<void> rewritten = {};
     kj::Maybe<kj::Promise<void>> attempting = nullptr;
     std::optional<Attempted> ended = std::nullopt;
+
+    bool stops() const { return given_up && !(needs_answer && may_have_begun); }
+    EarlierAttempts earlier() const;
   };
 
   Task<void> MakeAttempt(Owner& owner, uint32_t number, Entry& entry);
+  Task<kj::Own<WebPlace>> WaitForPlace(Owner& owner, uint32_t number, Entry& entry);
+  void Rewrite(Owner& owner, uint32_t number);
+  std::optional<Attempted> WhyNoAttempt(Owner& owner, const Entry& entry) const;
   void End(uint32_t number, Entry& entry, Attempted attempted);
-  std::optional<int64_t> NextAttempt(Owner& owner, const Entry& entry) const;
 
   const std::string& id_;
   std::map<uint32_t, Entry> entries_;
   std::set<std::pair<int64_t, uint32_t>> queue_;  // Those that wait for an attempt, by its time.
   std::vector<uint32_t> ended_;                   // Their attempts have ended, and are not stored.
+  std::vector<uint32_t> to_rewrite_;              // Their steps have changed during an attempt.
   size_t running_ = 0;                            // Attempts that have begun, and are not stored.
   int64_t lease_end_ = 0;
 };

@@ -1,6 +1,8 @@
 #include "troupe/workflows/run/execution.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_fingerprint.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/runtime/cut_short.h"
@@ -8,6 +10,7 @@
 #include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/compensate.h"
+#include "troupe/workflows/run/difference.h"
 #include "troupe/workflows/run/start_again.h"
 
 namespace troupe::workflows {
@@ -44,6 +47,20 @@ bool LacksCode(const Undo& undo) {
 std::string SayCodeIsGone(const Undo& undo) {
   return absl::StrCat("its code no longer gets to the ", undo.name,
                       ": run the earlier code, or use Patched()");
+}
+
+// `current` is how the running program describes the same request.
+void RenewAccess(Undo& recorded, const std::string& current) {
+  RecordedRequest request = RecordedRequest::Decode(recorded.arguments);
+  request.TakeAccessFrom(RecordedRequest::Decode(current));
+  recorded.arguments = request.Encode();
+}
+
+// A copy of the cluster sends no request that is older than its restore.
+std::string WithTime(const std::string& recorded_request, int64_t noted_at) {
+  RecordedRequest request = RecordedRequest::Decode(recorded_request);
+  request.noted_at = absl::FromUnixNanos(noted_at);
+  return request.Encode();
 }
 
 Log SilentLog() {
@@ -187,6 +204,10 @@ void Execution::Hear(Input input) {
       return HearOutcome(std::move(input));
     case Input::Kind::kSignal:
       if (skipped_signals_.erase(heard_ - 1) > 0) return;
+      for (const auto& [id, method] : owner_.type().methods) {
+        if (method.params->schema().getProto().getId() == input.signal_type())
+          owner_.RequireKnownParams(method, input.signal_message());
+      }
       signals_[input.signal_type()].emplace(heard_ - 1, input.signal_message());
       return MatchSignals(input.signal_type());
     case Input::Kind::kCancel:
@@ -198,6 +219,7 @@ void Execution::Hear(Input input) {
     case Input::Kind::kChild:
       return;
     case Input::Kind::kGiveUp:
+      effects_.NeedNoAnswers();
       if (record_.forced && in_function() && !replays()) Abandon(Cancelled());
       return GiveUpOldCalls(input.at);
   }
@@ -213,6 +235,8 @@ void Execution::HearOutcome(Input input) {
   bytes_ += input.value.size();
   const Kind kind = found->second.step.kind;
   const bool has_failed = input.kind == Input::Kind::kError;
+  if (const Open& call = found->second; !has_failed && call.callee.type != 0)
+    owner_.RequireKnownResults(call.callee.type, call.interface_id, call.method_id, input.value);
 
   if (const auto child = children_.find(found->second.step.value); child != children_.end()) {
     if (HearOfChild(child->second, kind, input)) children_.erase(child);
@@ -227,13 +251,48 @@ void Execution::HearOutcome(Input input) {
     return cancels ? Reject(number, Cancelled()) : Reject(number, WithClass(error));
   }
   const Open open = Close(number);
-  if (input.effect == Effect::kNone && !open.forgiven) {
+  if (input.effect == Effect::kTaken) CompleteNotesOf(number, input.value);
+  if (input.effect != Effect::kTaken && !open.forgiven) {
     unseen_errors_.emplace(number, Failed(absl::StrCat("nobody has awaited the ", open.step.name,
                                                        ", which was refused")));
   }
   if (open.node == nullptr) return;
   open.node->Fulfill(std::move(input.value));
   needs_rest_ = true;
+}
+
+// Makes the requests that undo `step` from its answer, and writes them into their notes, so that no
+// code is needed to send them (W7). As with any request, one that is recorded already counts.
+void Execution::CompleteNotesOf(uint32_t step, std::string_view answer) {
+  while (const auto waiting = await_answers_.extract(step)) {
+    const uint32_t number = waiting.mapped();
+    const auto found = noted_.find(number);
+    if (found == noted_.end()) continue;
+    Undo& undo = found->second.undo;
+    std::string made;
+    const auto failure = kj::runCatchingExceptions([&] {
+      made = undo.complete(answer);
+      if (made.size() > kWorkflowValueBytesMax) Throw(TooLarge("a compensation", made.size()));
+    });
+    if (undo.kind == Undo::Kind::kRequest) {
+      if (failure == nullptr) RenewAccess(undo, made);
+      continue;
+    }
+    KJ_IF_MAYBE (error, failure) {
+      found->second.why_incomplete = "it cannot be made from the answer: " + Words(*error);
+      continue;
+    }
+    made = WithTime(made, StepOf(step).began);
+    Step note = StepOf(number);
+    note.name = Quoted("compensation",
+                       "request to " + WithoutSecrets(RecordedRequest::Decode(made).request.url));
+    note.value += made;
+    new_bytes_ += made.size();
+    undo.kind = Undo::Kind::kRequest;
+    undo.name = note.name;
+    undo.arguments = std::move(made);
+    changed_[number] = std::move(note);
+  }
 }
 
 // Takes the outcome of a step that concerns `child`. Returns true if the child no longer runs.
@@ -436,6 +495,7 @@ void Execution::BeginFunction(const std::string& params) {
   const MethodInfo* method = type.FindMethod(record_.interface_id, record_.method_id);
   if (!type.call_workflow || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
     return Reprove("its method is no workflow in this program");
+  owner_.RequireKnownParams(*method, params);
   params_.emplace(Payload::Own(CopyWords(std::string_view(params))), Origin());
   BeginCode([&] {
     return type.call_workflow(*this, record_.interface_id, record_.method_id, params_->Struct());
@@ -454,9 +514,27 @@ void Execution::BeginCompensation() {
     phase_ = sections_ < record_.sections ? Phase::kSkips : Phase::kRuns;
     if (phase_ == Phase::kSkips) return;
     if (LacksCode(noted.undo)) return Reprove(SayCodeIsGone(noted.undo));
+    if (noted.undo.kind == Undo::Kind::kRequestOfAnswer)
+      return BeginCode([&] { return Task<void>(kj::Promise<void>(WhyIncomplete(noted))); });
     return BeginCode([&] { return Compensate(*this, std::move(noted.undo), effect); });
   }
   phase_ = Phase::kEnded;
+}
+
+Step Execution::StepOf(uint32_t number) const {
+  const auto unstored = changed_.find(number);
+  return unstored != changed_.end() ? unstored->second : histories_.ReadStep(id_, number);
+}
+
+// Tells an operator how to find out what the step has done.
+kj::Exception Execution::WhyIncomplete(const Noted& noted) const {
+  const Step step = StepOf(noted.step);
+  return Failed(absl::StrCat(noted.why_incomplete.empty()
+                                 ? "it has no answer from which it could be made"
+                                 : noted.why_incomplete,
+                             "; ask the service about step ", noted.step, ", the ", step.name,
+                             ", whose idempotency key is ", KeyOfEffect(record_, noted.step, step),
+                             " unless the program has set one"));
 }
 
 Effect Execution::EffectUndoneBy(const Noted& noted) const {
@@ -636,10 +714,8 @@ void Execution::Diverge(const std::string& instead) {
   const std::string before =
       steps_ < record_.steps ? histories_.ReadStep(id_, steps_).name : "nothing yet";
   if (stopped_ || TryNextGuess()) return;
-  Reprove(absl::StrCat(
-      "its code differs from its history: step ", steps_, " was ", before, ", and is now ",
-      before == instead ? "that with other arguments or at another moment" : instead,
-      "; run the earlier code, or use Patched()"));
+  Reprove(absl::StrCat("its code differs from its history: step ", steps_, " was ", before,
+                       ", and is now ", instead, "; run the earlier code, or use Patched()"));
 }
 
 // ---- What the workflow does
@@ -657,7 +733,7 @@ class Execution::CallsOrigin final : public CallOrigin {
     if (execution == nullptr || (use_ == Use::kStep && !execution->runs_own_code()))
       return of_turns_->Call(target, interface_id, method_id, std::move(params), options);
     if (use_ == Use::kStep)
-      return execution->Call(target, interface_id, method_id, params, options.metadata);
+      return execution->Call(target, interface_id, method_id, params, options);
     if (use_ == Use::kCompensation)
       return execution->DescribeCall(target, interface_id, method_id, params, options.metadata);
     execution->NameSuccessor(interface_id, method_id, params);
@@ -703,7 +779,8 @@ bool Execution::Patched(std::string_view change) {
   if (!runs_own_code()) {
     Abort(Failed("it uses its Workflow within a step, which a replay skips"));
   } else if (change.size() > kWorkflowNameBytesMax ||
-             !(answer = markers_.Answer(change, replays() ? kInReplay : kInNewWork))) {
+             !(answer = markers_.Answer(change, replays() ? kInReplay : kInNewWork,
+                                        [&] { return owner_.IsMarkerOn(change); }))) {
     Reprove(absl::StrCat("expected at most ", kMarkersMax,
                          " different names in Patched(), of up to ", kWorkflowNameBytesMax,
                          " bytes: give each change one fixed name"));
@@ -725,7 +802,8 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
       if (step.Repeats(known)) return Taken{steps_++, std::move(known), false};
     }
     if (step.kind == Kind::END && error_) step.name += ", by the error: " + Words(*error_);
-    Diverge(step.name.substr(0, kWorkflowNameBytesMax));
+    Diverge(
+        DescribeInstead(steps_ < record_.steps ? histories_.ReadStep(id_, steps_) : Step(), step));
     return std::nullopt;
   }
   if (is_told_to_stop()) {
@@ -765,7 +843,8 @@ void Execution::Register(const Taken& taken) {
     case Kind::END:
       return;
     case Kind::NOTE: {
-      bytes_ += step.value.size();
+      // A replay would find a request that is made from an answer before the code has made it.
+      if (Undo::Kind(step.value.at(0)) != Undo::Kind::kRequestOfAnswer) bytes_ += step.value.size();
       noted_.emplace(number, Noted{UndoOfNote(step), step.link});
       return;
     }
@@ -796,7 +875,7 @@ void Execution::Register(const Taken& taken) {
     case Kind::EFFECT:
       // Skipped code has no attempt. But its section has failed, so the effect is given up.
       if (phase_ != Phase::kSkips) break;
-      effects_.Add(number, {step, "", {}, nullptr});
+      effects_.Add(number, {step, "", {}, {}});
       effects_.GiveUp(number);
       break;
   }
@@ -918,7 +997,8 @@ std::string Execution::NameOfCall(const ActorId& target, uint64_t interface_id,
 
 kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_id,
                                      uint16_t method_id, const Payload& params,
-                                     const CallMetadata& metadata) {
+                                     const SendOptions& options) {
+  const CallMetadata& metadata = options.metadata;
   const auto to_payload = [](std::string&& results) { return PayloadOf(results); };
   // A client may have chosen the target. If Tell() refused it, the workflow would be stuck for
   // ever.
@@ -930,16 +1010,23 @@ kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_i
   }
   IncomingMessage message(params, Origin());
   const capnp::AnyStruct::Reader arguments = message.Struct();
-  Step step{
-      {.kind = Kind::CALL, .checksum = ChecksumOfCall(target, interface_id, method_id, arguments)},
-      NameOfCall(target, interface_id, method_id)};
+  const CallChecksum checksum(target, interface_id, method_id, arguments, SchemaOfParams(options));
+  Step step{{.kind = Kind::CALL, .checksum = checksum.AtLevel(owner_.format_level())},
+            NameOfCall(target, interface_id, method_id)};
+  if (steps_ < record_.steps) {  // The history may have the form of another format level.
+    const uint64_t known = histories_.ReadStep(id_, steps_).checksum;
+    if (known != step.checksum && checksum.Matches(known)) step.checksum = known;
+  }
   const bool awaits_result = AwaitsResult(interface_id, method_id);
   if (awaits_result) {
     step.kind = Kind::RESULT;
     step.value = OtherWorkflow{target, interface_id, IdIn(arguments)}.Encode();
   }
   auto send = [&](const Taken& taken) {
-    open_.at(taken.number).callee = target;
+    Open& open = open_.at(taken.number);
+    open.callee = target;
+    open.interface_id = interface_id;
+    open.method_id = method_id;
     if (!taken.is_new && !repeats_.contains(taken.number)) return;
     Send(taken.number, awaits_result ? CallNote::Purpose::kResult : CallNote::Purpose::kCall,
          target, interface_id, method_id, params, metadata);
@@ -1018,17 +1105,23 @@ void Execution::Note(Undo* undo, kj::_::PromiseNode* step) {
                             .checksum = Checksum(kind << 32 | undone, undo->identity),
                             .link = undone},
                            Quoted("compensation", undo->name),
-                           static_cast<char>(kind) + undo->arguments});
+                           static_cast<char>(kind) + (undo->kind == Undo::Kind::kRequest
+                                                          ? WithTime(undo->arguments, Now())
+                                                          : undo->arguments)});
   if (!taken) return;
   Register(*taken);
   Undo& noted = noted_.at(taken->number).undo;
   noted.run = undo->run;
-  if (noted.kind == Undo::Kind::kRequest && noted.arguments != undo->arguments) {
-    RecordedRequest request = RecordedRequest::Decode(noted.arguments);
-    request.TakeAccessFrom(RecordedRequest::Decode(undo->arguments));
-    noted.arguments = request.Encode();
-  }
   undo->noted.push_back(taken->number);
+  if (undo->kind == Undo::Kind::kRequest) RenewAccess(noted, undo->arguments);
+  if (undo->kind != Undo::Kind::kRequestOfAnswer) return;
+  noted.complete = undo->complete;
+  await_answers_.emplace(undone, taken->number);
+  if (open_.contains(undone)) {
+    if (!record_.forced) effects_.NeedAnswer(undone);
+  } else if (EffectUndoneBy(noted_.at(taken->number)) == Effect::kTaken) {
+    CompleteNotesOf(undone, OutcomeOf(histories_, id_, record_, undone).value().value);
+  }
 }
 
 void Execution::Withdraw(Undo* undo) {

@@ -61,6 +61,14 @@ class Execution final : private Steps, private StepNode::Listener {
     virtual void* FindProvided(ActorBase& object, ProvidedType type) const = 0;
     virtual kj::Own<CallOrigin> OriginOfTurns() = 0;  // For refs that a step puts into the state.
     virtual void SetMetadata(const CallMetadata& metadata) = 0;  // Of the running turn.
+    virtual uint32_t format_level() const { return 1; }          // Only matters for new steps.
+    // These throw OVERLOADED if the message has fields that only a newer program knows (P6.8).
+    virtual void RequireKnownParams(const MethodInfo& /*method*/, std::string_view /*message*/) {}
+    virtual void RequireKnownResults(uint64_t /*type*/, uint64_t /*interface_id*/,
+                                     uint16_t /*method_id*/, std::string_view /*message*/) {}
+
+    // Returns what Patched() answers to new work. Only a node has a reason to say no.
+    virtual bool IsMarkerOn(std::string_view /*name*/) { return true; }
 
     // ---- Replay() calls none of these. They are part of the running turn.
     virtual void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
@@ -135,6 +143,8 @@ class Execution final : private Steps, private StepNode::Listener {
     StepNode* node = nullptr;  // Null if no code holds its task.
     bool forgiven = false;     // Nobody needs to see its error.
     ActorId callee = {};
+    uint64_t interface_id = 0;
+    uint16_t method_id = 0;
   };
   struct Taken {
     uint32_t number;
@@ -156,7 +166,8 @@ class Execution final : private Steps, private StepNode::Listener {
   };
   struct Noted {
     Undo undo;
-    uint32_t step;  // Which it undoes, or kNoStep.
+    uint32_t step;                    // Which it undoes, or kNoStep.
+    std::string why_incomplete = {};  // Set if Undo::complete has thrown.
   };
 
   // ---- What the workflow hears
@@ -165,6 +176,7 @@ class Execution final : private Steps, private StepNode::Listener {
   bool EndWaitBefore(const Input& input);
   void Hear(Input input);
   void HearOutcome(Input input);
+  void CompleteNotesOf(uint32_t step, std::string_view answer);
   bool HearOfChild(Child& child, Step::Kind kind, const Input& outcome);
   void InheritChildren();
   void HearOfInheritedChild(uint32_t input);
@@ -185,6 +197,8 @@ class Execution final : private Steps, private StepNode::Listener {
   bool Proceed(bool has_heard_input);
   void BeginFunction(const std::string& params);
   void BeginCompensation();
+  Step StepOf(uint32_t number) const;
+  kj::Exception WhyIncomplete(const Noted& noted) const;
   Effect EffectUndoneBy(const Noted& noted) const;
   void BeginCode(kj::FunctionParam<Task<void>()> code);
   void OnReturned();
@@ -230,7 +244,7 @@ class Execution final : private Steps, private StepNode::Listener {
   void Commit() override;
   void SetResults(std::string message) override { results_ = std::move(message); }
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            const Payload& params, const CallMetadata& metadata);
+                            const Payload& params, const SendOptions& options);
   kj::Promise<Payload> DescribeCall(const ActorId& target, uint64_t interface_id,
                                     uint16_t method_id, const Payload& params,
                                     const CallMetadata& metadata);
@@ -315,7 +329,8 @@ class Execution final : private Steps, private StepNode::Listener {
   bool has_got_cancelled_ = false;  // One of its waits has thrown Cancelled.
   std::vector<Effect> effect_of_;   // By step. kUnknown beyond its end.
   std::map<uint32_t, Noted> noted_;
-  Owed compensation_ = {};  // The present one.
+  std::multimap<uint32_t, uint32_t> await_answers_;  // The notes of Undo::complete, by step.
+  Owed compensation_ = {};                           // The present one.
 
   // ---- Outcomes
   bool returned_ = false;               // The section's code has ended,

@@ -153,7 +153,10 @@ bool MayCallAgain(const kj::Exception& error) {
 }
 
 Undo UndoOfNote(const Step& note) {
-  return {static_cast<Undo::Kind>(note.value.at(0)), note.name, "", note.value.substr(1)};
+  Undo undo{static_cast<Undo::Kind>(note.value.at(0)), note.name, "", note.value.substr(1)};
+  if (undo.kind == Undo::Kind::kRequestOfAnswer && !undo.arguments.empty())
+    undo.kind = Undo::Kind::kRequest;
+  return undo;
 }
 
 std::string KeyOfEffect(const Record& record, uint32_t number, const Step& effect) {

@@ -25,6 +25,8 @@ inline constexpr uint32_t kNoStep = UINT32_MAX;
 // the input by which the workflow has got the child.
 inline constexpr uint32_t kFirstInheritedStep = 1u << 31;
 
+inline constexpr uint32_t kNothingHasLeft = 0;
+
 struct RecordHead {
   Id128 run;            // Random, so that a later workflow with this id has other keys and answers.
   uint64_t parent = 0;  // The lower half of the `run` of the workflow that has started it, or 0.
@@ -110,7 +112,8 @@ struct StepHead {
   int64_t due = kNever;  // The limit of a wait, or the next attempt of an effect.
   uint32_t failures = 0;
   // RECEIVE: the input that it has read. NOTE: the step that it undoes, or kNoStep. WITHDRAW: the
-  // NOTE. END of the function: the Status with which the workflow ends.
+  // NOTE. END of the function: the Status with which the workflow ends. EFFECT: kNothingHasLeft
+  // while its first attempt waits for a place.
   uint32_t link = kNoStep;
 
   bool is_wait() const { return kind == Kind::SLEEP || kind == Kind::RECEIVE; }

@@ -111,6 +111,7 @@ class RemainsReader {
       }
       owed.effect = Effect::kUnknown;
       const Step undone = histories_.ReadStep(id_, note.link);
+      if (undone.kind == Kind::EFFECT && undone.link == kNothingHasLeft) continue;
       if (undone.kind == Kind::CALL || undone.kind == Kind::RESULT) owed.open_step = undone.name;
       return owed;
     }

@@ -10,6 +10,7 @@
 #include "troupe/runtime/backoff.h"
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/dead_compensation.h"
+#include "troupe/workflows/run/marker_board.h"
 #include "troupe/workflows/run/start_again.h"
 
 namespace troupe::workflows {
@@ -255,6 +256,8 @@ bool WorkflowPart::MayRepeat(const Record& record, const Repeats& steps) const {
 void WorkflowPart::Pause(const std::string& id, Record& record, const kj::Exception& why) {
   const bool stuck = why.getType() != kj::Exception::Type::OVERLOADED;
   const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
+  if (stuck && record.status != Status::STUCK && metrics_ != nullptr)
+    metrics_->CountStuck(type(), record);
   record.status = stuck ? Status::STUCK : Status::RUNNING;
   record.detail = Words(why);
   record.due = absl::ToUnixNanos(Now() + pause);
@@ -277,6 +280,11 @@ void WorkflowPart::Pause(const std::string& id, Record& record, const kj::Except
 
 void* WorkflowPart::FindProvided(ActorBase& object, ProvidedType type) const {
   return ContextOf(object).FindProvided(type);
+}
+
+bool WorkflowPart::IsMarkerOn(std::string_view name) {
+  auto* const board = ModuleContext::NodeParts{host(), type().extensions}.Find<MarkerBoard>();
+  return board == nullptr || board->IsOn(type().id, name);
 }
 
 void WorkflowPart::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,

@@ -67,6 +67,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   void* FindProvided(ActorBase& object, ProvidedType type) const override;
   kj::Own<CallOrigin> OriginOfTurns() override { return actor.origins.OfTurns(); }
   void SetMetadata(const CallMetadata& metadata) override { actor.kept.turn->metadata = metadata; }
+  bool IsMarkerOn(std::string_view name) override;
   void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
             const CallMetadata& metadata, std::string_view note) override;
   void OnError(const std::string& id, const Record& record, const kj::Exception& error) override;

@@ -4,6 +4,7 @@
 #include "agency.troupe.h"
 #include "cashier.h"
 #include "cluster_fixture.h"
+#include "simulated_web.h"
 
 namespace troupe {
 
@@ -41,6 +42,7 @@ class WorkflowFixture : public ClusterFixture {
   void Begin(ActorTypeOptions options = {}) {
     options.durable |= GetParam() % 2 == 0;
     registry_.Host<AgencyActor>(options);
+    registry_.With<SimulatedWeb>();
     StartWithCashier(Options());
   }
   void StartWithCashier(sim::ClusterOptions options) {
