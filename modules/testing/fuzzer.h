@@ -68,6 +68,7 @@ struct Script {
   std::vector<Code> at_start, always, at_end;
   std::multimap<uint64_t, std::function<void(capnp::AnyPointer::Reader)>> of_states;
   std::function<WebAnswer(Scenario&, const WebRequest&)> web;
+  std::optional<ProviderOptions> provider;
   std::vector<std::string> allowed;
   AllowedErrors allowed_errors;
   // Diverts the failures of GoogleTest, as long as the result lives.
@@ -112,6 +113,12 @@ class Fuzzer {
   // Answers each attempt of each Fetch(), as Harness::FakeWeb() does.
   void FakeWeb(std::function<WebAnswer(Scenario&, const WebRequest&)> answer) {
     script_.web = answer;
+  }
+  // Does the work of each request once, as Harness::FakeProvider() does.
+  void FakeProvider(std::function<WebAnswer(Scenario&, const WebRequest&)> work,
+                    ProviderOptions options = {}) {
+    script_.web = std::move(work);
+    script_.provider = options;
   }
 
   // ---- Calls and conditions. All of these may use EXPECT_EQ and the like, but not ASSERT_EQ.

@@ -142,6 +142,13 @@ class Harness : public Awaiting<Harness> {
   // Lets `answer` stand in for all services outside the cluster. It gets each attempt of each
   // Fetch(). If it throws, the connection counts as broken. Call this before the first Get().
   void FakeWeb(std::function<WebAnswer(const WebRequest&)> answer) { watch_.web = answer; }
+  // Like FakeWeb(), but as harsh as a payment provider: it takes time, answers 409 meanwhile,
+  // stores its answers, and forgets old keys. `work` is called once for each idempotency key.
+  void FakeProvider(std::function<WebAnswer(const WebRequest&)> work,
+                    ProviderOptions options = {}) {
+    watch_.web = std::move(work);
+    watch_.provider.emplace(options);
+  }
 
   // ---- Calls, made by a client
   template <typename Interface>

@@ -24,7 +24,7 @@ const ActorType* Watch::Find(uint64_t type) const {
 
 std::string Watch::NameOf(const ActorId& actor) const {
   auto type = types.find(actor.type);
-  return type == types.end() ? actor.ToString() : absl::StrCat(type->second.name, "/", actor.key);
+  return type == types.end() ? actor.ToString() : actor.ToString(type->second.name);
 }
 
 std::string Watch::Readable(const kj::Exception& exception) const {

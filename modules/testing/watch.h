@@ -23,6 +23,7 @@
 #include "troupe/fetch/web_request.h"
 #include "troupe/testing/call_faults.h"
 #include "troupe/testing/fake_actor.h"
+#include "troupe/testing/fake_provider.h"
 #include "troupe/testing/turn_log.h"
 #include "troupe/testing/version.h"
 
@@ -84,6 +85,7 @@ struct Watch {
   uint64_t objects_made = 0;
   Probe* probe = nullptr;                           // Only a Fuzzer has one.
   std::function<WebAnswer(const WebRequest&)> web;  // See Harness::FakeWeb().
+  std::optional<FakeProvider> provider;             // If set, `web` does the work behind it.
 
   // ---- Set by the harness
   std::function<absl::Time()> now;

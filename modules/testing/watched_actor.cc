@@ -150,8 +150,9 @@ ActorBase* WatchedActor::object() const {
   }
   if (watch_.web) {
     Host& host = real.node().host;
-    WebClient::Of(host).SetFake([&web = watch_.web, &host](const WebRequest& request) {
-      return AnswerSoon(host, kj::evalNow([&] { return web(request); }));
+    WebClient::Of(host).SetFake([&watch = watch_, &host](const WebRequest& request) {
+      if (watch.provider) return watch.provider->Answer(watch, host, request);
+      return AnswerSoon(host, kj::evalNow([&] { return watch.web(request); }));
     });
   }
   return object_;

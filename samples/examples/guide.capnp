@@ -111,6 +111,10 @@ interface Donation $Troupe.actor(state = "DonationState") {
   give @0 (cents :UInt32) -> (accepted :Bool);
 }
 struct DonationState { cents @0 :UInt64; }
+struct Gift {
+  payment @0 :Text;
+  cents @1 :UInt32;
+}
 
 interface Inbox $Troupe.actor(state = "InboxState") {
   notify @0 (request :Troupe.HttpRequest) -> ();

@@ -1,7 +1,6 @@
 // CustomerActor: runs a customer's orders. Its key is the customer's name.
 #pragma once
 
-#include "absl/strings/str_format.h"
 #include "config.h"
 #include "shop.troupe.h"
 
@@ -21,7 +20,7 @@ class CustomerActor final : public Customer::Actor {
 
     // Charge the customer. If the order fails, the payment is refunded.
     const std::string payment = flow.RandomId();
-    const std::string body = absl::StrFormat(R"({"payment": "%s", "cents": %d})", payment, cents);
+    const std::string body = troupe::ToJson(Payment::Value{.payment = payment, .cents = cents});
     const troupe::WebRequest charge{.url = config.payments + "/charges", .body = body};
     const troupe::WebRequest refund{.url = config.payments + "/refunds", .body = body};
     const auto answer = co_await flow.Undoable(Fetch(flow, charge), flow.Later(refund));

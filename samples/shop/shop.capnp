@@ -34,3 +34,7 @@ struct CustomerState {
   spent @0 :UInt64;
   parcels @1 :List(Text);
 }
+struct Payment {  # As the payment provider wants it, in JSON.
+  payment @0 :Text;
+  cents @1 :UInt64;
+}

@@ -16,7 +16,7 @@ TEST(Shop, RefundsAnOrderThatIsNotShippedInThreeDays) {
   harness.Host<CartActor>();
   harness.Host<CustomerActor>();
   harness.Provide(ShopConfig());
-  harness.FakeWeb([&](const troupe::WebRequest& request) { return provider.Answer(request); });
+  harness.FakeProvider([&](const troupe::WebRequest& sent) { return provider.Perform(sent); });
 
   auto tea = harness.Get<Product>("tea");
   harness.Await(tea.Offer(450, 10));
@@ -40,8 +40,8 @@ TEST(Shop, LosesNeitherTeaNorMoney) {
   fuzzer.Host<CartActor>();
   fuzzer.Host<CustomerActor>();
   fuzzer.Provide(ShopConfig{.shipping_time = absl::Minutes(45)});  // The clocks jump by an hour.
-  fuzzer.FakeWeb([](Scenario& scenario, const troupe::WebRequest& request) {
-    return scenario.model<FakeProvider>().Answer(request);
+  fuzzer.FakeProvider([](Scenario& scenario, const troupe::WebRequest& request) {
+    return scenario.model<FakeProvider>().Perform(request);
   });
 
   // What customers and the warehouse do, in any order. They may be too early or too late.

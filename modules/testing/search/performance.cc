@@ -144,6 +144,7 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
   watch_.probe = &probe_;
   watch_.report = [this](const std::string& why) { Find(Finding::kNoticed, why); };
   if (script.web) harness_.FakeWeb([this](const WebRequest& sent) { return AnswerRequest(sent); });
+  if (script.provider) watch_.provider.emplace(*script.provider);
   probe_.watch = &watch_;
   probe_.swap = manner.swap;
   probe_.show = [this](const std::string& line) { Show(line); };

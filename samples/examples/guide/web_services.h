@@ -10,7 +10,7 @@ class DonationActor final : public Donation::Actor {
   Task<bool> Give(uint32_t cents) override {
     const troupe::WebRequest charge{
         .url = context().Use<ShopConfig>().payments + "/charges",
-        .body = absl::StrFormat(R"({"payment": "%s", "cents": %d})", context().RandomId(), cents)};
+        .body = troupe::ToJson(Gift::Value{.payment = context().RandomId(), .cents = cents})};
     const troupe::WebAnswer answer = co_await Fetch(context(), charge);
     if (answer.status == 402) co_return false;
     if (answer.status >= 300) throw troupe::Error(absl::StrFormat("status %d", answer.status));
