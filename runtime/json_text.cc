@@ -21,8 +21,10 @@ std::string QuotedJson(std::string_view text) {
     const auto next = Utf8Character::FirstOf(text.substr(i));
     if (next.printable()) {
       out += text.substr(i, next.bytes);
+    } else if (next.code == Utf8Character::kMalformed) {
+      absl::StrAppendFormat(&out, "\\\\x%02x", c);
     } else {
-      absl::StrAppendFormat(&out, "\\u%04x", std::min<uint32_t>(next.code, 0xfffd));
+      absl::StrAppendFormat(&out, "\\u%04x", static_cast<uint32_t>(next.code));
     }
     i += next.bytes - 1;
   }

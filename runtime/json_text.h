@@ -4,7 +4,7 @@
 //   gives {"node":"a","up":true,"shards":[1,2]}, without spaces and in this order.
 //
 // Strings are escaped as JSON requires, and UTF-8 characters stay as they are. Each byte that is
-// not valid UTF-8, as in a binary key or a truncated text, becomes U+FFFD.
+// not valid UTF-8, as in a binary key or a truncated text, is spelled like \xff.
 //
 // troupe does not use Cap'n Proto's JsonCodec, because that writes 64-bit numbers as strings, and
 // copies bytes that are not UTF-8.

@@ -1,6 +1,20 @@
 #include "troupe/runtime/printable.h"
 
+#include <charconv>
+#include <optional>
+
 namespace troupe {
+namespace {
+
+std::optional<char> EscapedByteAt(std::string_view text, size_t at) {
+  if (text.size() - at < 4 || text[at] != '\\' || text[at + 1] != 'x') return std::nullopt;
+  unsigned byte = 0;
+  const char* const digits = text.data() + at + 2;
+  if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
+  return static_cast<char>(byte);
+}
+
+}  // namespace
 
 Utf8Character Utf8Character::FirstOf(std::string_view text) {
   const auto byte = [text](size_t i) -> char32_t { return static_cast<unsigned char>(text[i]); };
@@ -38,6 +52,35 @@ std::string Printable(std::string_view text) {
     text.remove_prefix(first.bytes);
   }
   return out;
+}
+
+std::string ShownKey(std::string_view key) {
+  std::string plain;
+  for (size_t i = 0; i < key.size(); ++i) {
+    plain += key[i];
+    if (EscapedByteAt(key, i)) plain += "x5c";
+  }
+  return Printable(plain);
+}
+
+std::string ParseShownKey(std::string_view shown) {
+  std::string out;
+  for (size_t i = 0; i < shown.size(); ++i) {
+    const std::optional<char> byte = EscapedByteAt(shown, i);
+    out += byte.value_or(shown[i]);
+    if (byte) i += 3;
+  }
+  return out;
+}
+
+bool IsUtf8(std::string_view text) {
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (static_cast<unsigned char>(text[i]) < 0x80) continue;
+    const auto next = Utf8Character::FirstOf(text.substr(i));
+    if (next.code == Utf8Character::kMalformed) return false;
+    i += next.bytes - 1;
+  }
+  return true;
 }
 
 }  // namespace troupe

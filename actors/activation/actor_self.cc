@@ -5,7 +5,6 @@
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/fail.h"
-#include "troupe/runtime/printable.h"
 
 namespace troupe {
 
@@ -28,7 +27,7 @@ const char* ActorSelf::NameOfPartTurn(TableId part) const {
   return (parts == nullptr ? ActorPart::Names() : parts->NamesOf(part)).turn;
 }
 
-std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", Printable(id.key)); }
+std::string ActorSelf::Name() const { return id.ToString(type.name); }
 
 const MethodInfo& ActorSelf::FindMethod(const CallHeader& call) const {
   static const MethodInfo kOfAPart{"a call of a module"};

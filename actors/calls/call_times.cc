@@ -101,7 +101,7 @@ void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodIn
   // Logs only errors that come from the actor's code. Among the temporary errors, these are the
   // ones that the method itself has thrown.
   if (!failed && !(counter == &CallTotals::refused && IsFromCallee(error))) return;
-  const std::string actor = absl::StrCat(type_name_, "/", Printable(call.actor.key));
+  const std::string actor = call.actor.ToString(type_name_);
   const std::string words = Words(error);
   if (failed) figures.last_failure = absl::StrCat(actor, ": ", words).substr(0, kFailureBytesMax);
   if (ToldCall(call.id) != nullptr) return;  // It is logged if it becomes a dead letter.

@@ -8,6 +8,7 @@
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 
@@ -22,16 +23,7 @@ std::string ActorId::ToString(std::string_view type_name) const {
   text += '/';
   if (auto observer = ObserverKey::Decode(key)) return text + observer->ToString();
   if (NumberOfPoolKey(key)) return text + "pool";
-  for (unsigned char c : key) {
-    if (c > 0x20 && c < 0x7f && c != '\\') {
-      text += static_cast<char>(c);
-    } else {
-      char escaped[5];
-      std::snprintf(escaped, sizeof escaped, "\\x%02x", c);
-      text += escaped;
-    }
-  }
-  return text;
+  return text + ShownKey(key);
 }
 
 uint64_t SipHash24(uint64_t k0, uint64_t k1, std::span<const unsigned char> bytes) {

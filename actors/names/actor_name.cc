@@ -1,7 +1,6 @@
 #include "troupe/actors/names/actor_name.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -9,26 +8,12 @@
 #include "absl/strings/str_format.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
 
 std::string IdText(uint64_t id) { return absl::StrFormat("@0x%016x", id); }
-
-// Converts a key from the form in which ActorId::ToString() shows it back to its bytes. For
-// example, "\x0a" becomes one byte.
-std::string ParseShownKey(std::string_view shown) {
-  std::string out;
-  for (size_t i = 0; i < shown.size(); ++i) {
-    unsigned byte = 0;
-    const char* digits = shown.data() + i + 2;
-    const bool escaped = shown.substr(i, 2) == "\\x" && i + 4 <= shown.size() &&
-                         std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    out += escaped ? static_cast<char>(byte) : shown[i];
-    if (escaped) i += 3;
-  }
-  return out;
-}
 
 }  // namespace
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -22,8 +23,14 @@ TEST(SipHash, GivesTheVectorsOfItsSpecification) {
 
 TEST(ActorId, PrintsTypeAndKeyWithoutControlBytes) {
   EXPECT_EQ((ActorId{0xd51c1c5f, "alice"}.ToString()), "00000000d51c1c5f/alice");
-  EXPECT_EQ((ActorId{1, std::string("a b\n\\", 5)}.ToString()),
-            "0000000000000001/a\\x20b\\x0a\\x5c");
+  EXPECT_EQ((ActorId{1, std::string("a b\n\\", 5)}.ToString()), "0000000000000001/a b\\x0a\\");
+}
+
+TEST(ActorId, ShowsAKeyAsItWasTypedAndReadsThatBack) {
+  for (const char* key : {"Zoë Müller", "CORP\\xavier", "a\\\\b", "李 'x' $y"})
+    EXPECT_EQ((ActorId{1, key}.ToString("User")), std::string("User/") + key);
+  for (const char* key : {"a\\x41", "\\\\x41\\", "\\x5c", "\\\n", "Zo\xc3", "\\x\xff"})
+    EXPECT_EQ(ParseShownKey(ShownKey(key)), key);
 }
 
 TEST(ShardOf, NeverChanges) {

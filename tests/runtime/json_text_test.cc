@@ -15,13 +15,13 @@ TEST(JsonText, KeepsUtf8AndEscapesWhatMustBe) {
 }
 
 TEST(JsonText, MarksBytesThatAreNoText) {
-  EXPECT_EQ(QuotedJson("a\xff!"), "\"a\\ufffd!\"");
-  EXPECT_EQ(QuotedJson("\xc3"), "\"\\ufffd\"");  // The second byte of this character is missing.
+  EXPECT_EQ(QuotedJson("a\xff!"), "\"a\\\\xff!\"");
+  EXPECT_EQ(QuotedJson("\xc3"), "\"\\\\xc3\"");  // The second byte of this character is missing.
   // The "(" must remain, although the character before it is incomplete.
-  EXPECT_EQ(QuotedJson("\xc3(\xa9"), "\"\\ufffd(\\ufffd\"");
+  EXPECT_EQ(QuotedJson("\xc3(\xa9"), "\"\\\\xc3(\\\\xa9\"");
   for (const char* wrong :
        {"\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xf8"}) {
-    EXPECT_EQ(QuotedJson(wrong).substr(0, 7), "\"\\ufffd") << wrong;
+    EXPECT_EQ(QuotedJson(wrong).substr(0, 4), "\"\\\\x") << wrong;
   }
 }
 

@@ -53,7 +53,7 @@ TEST(StandardErrorLog, SpellsOutWhatATerminalWouldObey) {
   const auto write = [&] { log.Info("e\r", {{"key", "é\xc2\x9b\xe2\x80\x8f\xff"}}); };
   EXPECT_THAT(Captured(write), testing::EndsWith("e\\x0d key=é\\xc2\\x9b\\xe2\\x80\\x8f\\xff\n"));
   SetStandardErrorLogFormat(LogFormat::kJson);
-  EXPECT_THAT(Captured(write), testing::HasSubstr("é\\u009b\\u200f\\ufffd"));
+  EXPECT_THAT(Captured(write), testing::HasSubstr("é\\u009b\\u200f\\\\x"));
   SetStandardErrorLogFormat(LogFormat::kText);
 }
 

@@ -172,7 +172,7 @@ export class Schema {
   #actorNamed(name) {
     const [type] = name.split("/", 1);
     const key = encodeURIComponent(name.slice(type.length + 1));
-    const plain = key.replace(/%5C(?:%5C|x(..))/g, (_, byte = "5C") => `%${byte}`);
+    const plain = key.replace(/%5Cx([0-9a-fA-F]{2})/g, "%$1");
     return this.#actorAt(type, plain);
   }
 }

@@ -15,11 +15,11 @@ const STEPS_MAX = 100; // On one page of the timeline.
 const LOOK_EVERY_MS = 1000;
 const CALL_LIMIT_MS = 5000;
 
-// Calls a read-only method. An actor's name has bytes such as \x0a, and doubled backslashes.
+// Calls a read-only method. An actor's name has bytes such as \x0a.
 function call({ base, token }, actor, method, params) {
   const [type] = actor.split("/", 1);
   const key = encodeURIComponent(actor.slice(type.length + 1));
-  const plain = key.replace(/%5C(?:%5C|x(..))/g, (_, byte = "5C") => `%${byte}`);
+  const plain = key.replace(/%5Cx([0-9a-fA-F]{2})/g, "%$1");
   const path = `/actors/${type}/${plain}/${method}?${new URLSearchParams(params)}`;
   return ask(base, path, token, CALL_LIMIT_MS).catch(() => ({ problem: "It does not answer." }));
 }

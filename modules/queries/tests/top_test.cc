@@ -27,7 +27,7 @@ TEST_P(TopTest, NamesTheBusiestAndLargestActorsAndTheSlowestMethods) {
   EXPECT_EQ(report.TopOf(kBusiest).at(0).name, "Counter/hot");
   EXPECT_NEAR(report.TopOf(kBusiest).at(0).value, 80, 20);
   EXPECT_EQ(report.TopOf(kLargest).size(), 5u);
-  EXPECT_EQ(report.TopOf(kLargest).at(0).name, "Docket/many\\x20rows");
+  EXPECT_EQ(report.TopOf(kLargest).at(0).name, "Docket/many rows");
   EXPECT_EQ(report.TopOf(kSlowest).at(0).name, "Clerk.doze");
   EXPECT_THAT(ToScreen(report, {}, {}, {}, {}), HasSubstr("rows, 20 kB Docket/long0"));
   EXPECT_THAT(ToJson(report), HasSubstr(R"("slowest":[{"method":"Clerk.doze","longest_ms":9)"));

@@ -80,5 +80,5 @@ def name_of(actor: Actor) -> str:
 def actor_named(call: Call, name: str) -> Actor:
     """The reverse of name_of()."""
     type, _, written = name.partition("/")
-    key = written.encode().decode("unicode_escape").encode("latin-1")
+    key = re.sub(rb"\\x([0-9a-fA-F]{2})", lambda byte: bytes([int(byte[1], 16)]), written.encode())
     return Actor(call, type, key.decode(errors="surrogateescape"))

@@ -22,7 +22,7 @@ from ._io import Io
 from ._silence import Patience, first_answer
 from ._tokens import Tokens, claims_of
 
-_IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
+_IDLE_SECONDS = 60.0  # Proxies close idle connections soon after this.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is retried.
 _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which cluster it is.
 # How long a silent node may take to say that it is ready. It gets the longer time if another has
