@@ -59,6 +59,7 @@ class ProgramFlags {
     std::string name_, placeholder_, fallback_, expected_, help_;
     SettingKind kind_{};
     Parse parse_;
+    std::vector<std::string>* list_ = nullptr;  // Set for a list, which needs no `parse_`.
     std::function<bool()> holds_;
     bool required_ = false, secret_ = false;
   };

@@ -1,5 +1,7 @@
 #include "troupe/runtime/file_lines.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -19,6 +21,16 @@ std::vector<FileLine> LinesOfFile(std::string_view text) {
     lines.push_back({number, std::string(line), std::string(entry)});
   }
   return lines;
+}
+
+std::string WhyTooDeepForToml(std::string_view text) {
+  constexpr ptrdiff_t kDotsMax = 4096;  // Enough for a list of a thousand addresses.
+  for (const FileLine& line : LinesOfFile(text)) {
+    if (std::ranges::count(line.whole, '.') <= kDotsMax) continue;
+    return "line " + std::to_string(line.number) + ": expected at most " +
+           std::to_string(kDotsMax) + " dots in a line";
+  }
+  return "";
 }
 
 }  // namespace troupe

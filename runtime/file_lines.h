@@ -18,4 +18,8 @@ struct FileLine {
 // Returns the lines that are not blank. Skips a byte order mark, and takes LF, CR LF and CR.
 std::vector<FileLine> LinesOfFile(std::string_view text);
 
+// Returns a text such as "line 3: ..." if a key may have so many parts that the parser of TOML
+// would overflow its stack, and otherwise an empty text.
+std::string WhyTooDeepForToml(std::string_view text);
+
 }  // namespace troupe

@@ -34,6 +34,11 @@
 namespace troupe {
 namespace {
 
+// A supervisor does not restart a node after the exit code 2. So that is not for what may pass,
+// such as a file that is not mounted yet, or a certificate that a wrong clock takes for invalid.
+constexpr int kMayPass = 1;
+int ExitCodeOf(const absl::Status& status) { return absl::IsUnavailable(status) ? kMayPass : 2; }
+
 NodeDefaults DefaultsHere() {
   std::random_device random;
   return {absl::StrFormat("node-%06x", random() & 0xffffff), UsableCores()};
@@ -297,14 +302,15 @@ int Main::ReadSettingsAndRun() {
   if (node->certificates) {
     auto read = ReadNodeCertificates(*node->certificates);
     if (!read.ok()) {
-      return Refuse(absl::StrCat(std::string(read.status().message()), " (setting certs)"), 2);
+      return Refuse(absl::StrCat(std::string(read.status().message()), " (setting certs)"),
+                    kMayPass);
     }
     certificates = *std::move(read);
   }
   ProgramSetup setup{program_, registry_, node->node};
   for (const auto& module : std::vector(registry_.modules())) {
     if (auto done = module->Configure(*settings, setup); !done.ok()) {
-      return Refuse(std::string(done.message()), 2);
+      return Refuse(std::string(done.message()), ExitCodeOf(done));
     }
     if (setup.instead) return RunInstead(setup, certificates);
     if (node->disk) module->AddStores(*node->disk, node->node.memory_bytes);
@@ -319,7 +325,8 @@ int Main::ReadSettingsAndRun() {
     auto keys = ReadGossipKeys(*node->gossip_key_file);
     if (!keys.ok()) {
       return Refuse(
-          absl::StrCat(std::string(keys.status().message()), " (setting gossip-key-file)"), 2);
+          absl::StrCat(std::string(keys.status().message()), " (setting gossip-key-file)"),
+          ExitCodeOf(keys.status()));
     }
     node->node.membership.gossip_keys = std::move(*keys);
   }
@@ -353,7 +360,7 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
   if (certificates) {
     renewal.emplace(**machine, *settings.certificates, *certificates, &CheckNodeCertificates);
     if (const absl::Status kept = renewal->RememberRevocations(); !kept.ok())
-      return Refuse(absl::StrCat(kept.message(), " (setting certs)"), 2);
+      return Refuse(absl::StrCat(kept.message(), " (setting certs)"), kMayPass);
   }
   return RunOn(**machine, settings, renewal ? &*renewal : nullptr);
 }

@@ -1,11 +1,10 @@
 #include "troupe/actors/program_flags.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/rpc/status.h"
 
@@ -67,8 +66,10 @@ ProgramFlags::Flag& ProgramFlags::Add(std::string name, bool& on, std::string he
 }
 
 ProgramFlags::Flag& ProgramFlags::Add(std::string name, double& number, std::string help) {
-  return AddFlag(std::move(name), SettingKind::kNumber, "N", absl::StrCat(number), "a number",
-                 std::move(help), [&number](const std::string& value) {
+  char digits[32];
+  const std::string fallback(digits, std::to_chars(digits, digits + sizeof digits, number).ptr);
+  return AddFlag(std::move(name), SettingKind::kNumber, "N", fallback, "a number", std::move(help),
+                 [&number](const std::string& value) {
                    return absl::SimpleAtod(value, &number) && std::isfinite(number);
                  });
 }
@@ -81,12 +82,10 @@ ProgramFlags::Flag& ProgramFlags::Add(std::string name, absl::Duration& time, st
 
 ProgramFlags::Flag& ProgramFlags::Add(std::string name, std::vector<std::string>& list,
                                       std::string help) {
-  return AddFlag(std::move(name), SettingKind::kList, "ITEM,...", absl::StrJoin(list, ","), "",
-                 std::move(help), [&list](const std::string& value) {
-                   list = absl::StrSplit(value, ',', absl::SkipWhitespace());
-                   for (std::string& item : list) absl::StripAsciiWhitespace(&item);
-                   return true;
-                 });
+  Flag& flag = AddFlag(std::move(name), SettingKind::kList, "ITEM,...", absl::StrJoin(list, ","),
+                       "", std::move(help), nullptr);
+  flag.list_ = &list;
+  return flag;
 }
 
 ProgramFlags::Flag& ProgramFlags::Add(std::string name, Parse parse, std::string expected,
@@ -128,6 +127,7 @@ void ProgramFlags::AddTo(std::vector<SettingInfo>& table) const {
                      .help = flag.help_ + (flag.required_ ? " Required." : ""),
                      .of_program = true,
                      .secret = flag.secret_});
+    if (flag.list_ != nullptr && shows_default) table.back().default_items = *flag.list_;
   }
   std::rotate(table.begin(), table.begin() + of_troupe, table.end());  // The help begins with them.
 }
@@ -135,8 +135,12 @@ void ProgramFlags::AddTo(std::vector<SettingInfo>& table) const {
 void ProgramFlags::Take(const Settings& settings) const {
   for (const Flag& flag : flags_) {
     const Setting& setting = settings.Find(flag.name_);
-    if (setting.origin != SettingOrigin::kDefault && !flag.parse_(setting.value))
+    if (setting.origin == SettingOrigin::kDefault) continue;
+    if (flag.list_ != nullptr) {
+      *flag.list_ = setting.items;
+    } else if (!flag.parse_(setting.value)) {
       RefuseValue(setting);
+    }
   }
 }
 

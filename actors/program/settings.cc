@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/runtime/flags.h"
+#include "troupe/runtime/json_text.h"
 
 namespace troupe {
 namespace {
@@ -37,29 +38,32 @@ std::vector<std::string> Split(const std::string& list) {
   return items;
 }
 
-std::string TomlString(const std::string& text) {
-  std::string out = "\"";
-  for (char c : text) {
-    if (c == '"' || c == '\\') out += '\\';
-    out += c;
-  }
-  return out + '"';
+// TOML would refuse "007" and ".5", and an integer beyond 63 bits. A text is read as a number, too.
+bool IsTomlNumber(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  const size_t point = std::min(text.find('.'), text.size());
+  const auto is_digits = [](std::string_view part) {
+    return !part.empty() && part.find_first_not_of("0123456789") == part.npos;
+  };
+  return is_digits(text.substr(0, point)) && point <= 18 && (point == 1 || text[0] != '0') &&
+         (point == text.size() || is_digits(text.substr(point + 1)));
 }
 
+// TOML has all the escapes that a string of JSON uses.
 std::string AsToml(const Setting& setting) {
   switch (setting.info.kind) {
     case SettingKind::kSwitch:
-    case SettingKind::kNumber:
       return setting.value;
+    case SettingKind::kNumber:
+      return IsTomlNumber(setting.value) ? setting.value : QuotedJson(setting.value);
     case SettingKind::kText:
-      return TomlString(setting.value);
+      return QuotedJson(setting.value);
     case SettingKind::kList:
       break;
   }
   std::string out;
-  for (const auto& item : Split(setting.value)) {
-    absl::StrAppend(&out, out.empty() ? "" : ", ", TomlString(item));
-  }
+  for (const auto& item : setting.items)
+    absl::StrAppend(&out, out.empty() ? "" : ", ", QuotedJson(item));
   return absl::StrCat("[", out, "]");
 }
 
@@ -114,6 +118,8 @@ Settings::Settings(const std::vector<SettingInfo>& table) {
     Setting setting;
     setting.info = info;
     setting.value = info.fallback;
+    if (info.kind == SettingKind::kList)
+      setting.items = info.default_items.empty() ? Split(info.fallback) : info.default_items;
     settings_.push_back(std::move(setting));
   }
 }
@@ -210,7 +216,8 @@ absl::Status Settings::TakeFile(std::vector<FileSetting> entries, const std::str
       // where it only names the settings file of that earlier run.
       continue;
     }
-    auto set = Set(*setting, std::move(entry.value), SettingOrigin::kFile, where);
+    auto set =
+        Set(*setting, std::move(entry.value), SettingOrigin::kFile, where, std::move(entry.items));
     if (!set.ok()) return set;
   }
   return absl::OkStatus();
@@ -219,7 +226,7 @@ absl::Status Settings::TakeFile(std::vector<FileSetting> entries, const std::str
 // Sets a value, unless a source with higher precedence has already set one. Checks the value even
 // if it is not used. Otherwise, a mistake in it would only be noticed later.
 absl::Status Settings::Set(Setting& setting, std::string value, SettingOrigin origin,
-                           std::string where) {
+                           std::string where, std::optional<std::vector<std::string>> items) {
   Setting wanted = setting;
   wanted.value = std::move(value);
   wanted.origin = origin;
@@ -229,9 +236,9 @@ absl::Status Settings::Set(Setting& setting, std::string value, SettingOrigin or
     if (wanted.value == "0" || wanted.value == "no" || wanted.value == "off")
       wanted.value = "false";
   }
-  const auto items =
-      wanted.info.kind == SettingKind::kList ? Split(wanted.value) : std::vector{wanted.value};
-  for (const auto& item : items) {
+  const bool is_list = wanted.info.kind == SettingKind::kList;
+  if (is_list) wanted.items = items ? *std::move(items) : Split(wanted.value);
+  for (const auto& item : is_list ? wanted.items : std::vector{wanted.value}) {
     if (wanted.info.valid == nullptr || wanted.info.valid(item)) continue;
     return BadSetting(wanted,
                       absl::StrCat("expected ", wanted.info.expected, ", got \"", item, "\""));
@@ -266,7 +273,7 @@ double Settings::Number(std::string_view name) const {
   return number;
 }
 
-std::vector<std::string> Settings::List(std::string_view name) const { return Split(Text(name)); }
+std::vector<std::string> Settings::List(std::string_view name) const { return Find(name).items; }
 
 std::string Settings::Print() const {
   std::string out;

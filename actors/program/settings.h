@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,8 +42,9 @@ struct SettingInfo {
   std::string help;
   // Checks the value, or each item of a list. Null if any value is valid.
   bool (*valid)(const std::string& value) = nullptr;
-  bool of_program = false;  // It comes from the application's ProgramFlags.
-  bool secret = false;      // Its value is never shown.
+  bool of_program = false;                      // It comes from the application's ProgramFlags.
+  bool secret = false;                          // Its value is never shown.
+  std::vector<std::string> default_items = {};  // Of a list, in place of `fallback`.
 };
 
 std::string EnvironmentNameOf(const std::string& name);  // Such as TROUPE_DATA_DIR for data-dir.
@@ -58,12 +60,14 @@ struct Setting {
   SettingOrigin origin = SettingOrigin::kDefault;
   // Where the value was set: "flag --listen", "TROUPE_LISTEN" or "a.toml line 3".
   std::string where = "default";
+  std::vector<std::string> items = {};  // Of a list. One from a file may contain commas.
 };
 
 struct FileSetting {
   std::string key;
   std::string value;  // In the format of a flag. Commas separate the items of a list.
   unsigned line = 0;
+  std::optional<std::vector<std::string>> items = std::nullopt;  // Set if it is written as a list.
 };
 
 struct SettingSources {
@@ -115,7 +119,8 @@ class Settings {
   absl::Status TakeFlags(const std::vector<std::string>& arguments);
   absl::Status TakeEnvironment(const std::vector<std::string>& environment);
   absl::Status TakeFile(std::vector<FileSetting> entries, const std::string& path);
-  absl::Status Set(Setting& setting, std::string value, SettingOrigin origin, std::string where);
+  absl::Status Set(Setting& setting, std::string value, SettingOrigin origin, std::string where,
+                   std::optional<std::vector<std::string>> items = std::nullopt);
   Setting* Look(std::string_view name);
   // Returns the known name that is most like the unknown name `name`.
   std::string Nearest(std::string_view name) const;

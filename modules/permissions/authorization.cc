@@ -17,6 +17,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/file_lines.h"
 
 namespace troupe {
 namespace {
@@ -118,6 +119,7 @@ Permissions Permissions::Parse(const std::string& text, const std::string& path,
 
 absl::StatusOr<Permissions> Permissions::FromToml(const std::string& text, const std::string& path,
                                                   const RuleNames& names) {
+  if (const std::string why = WhyTooDeepForToml(text); !why.empty()) return Bad(path, why);
   auto parsed = toml::parse(text, path);
   if (!parsed) {
     return Bad(absl::StrCat(path, " line ", parsed.error().source().begin.line),

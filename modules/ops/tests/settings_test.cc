@@ -48,6 +48,22 @@ std::string Complaint(Strings flags, Strings environment = {}, std::string file 
   return node.ok() ? "none" : std::string(node.status().message());
 }
 
+TEST(Settings, AFileKeepsItsDigitsAndCommasAlsoThroughPrinting) {
+  const std::string file = "trace = 1.10\ntrace-headers = ['a=Smith, Ann', \"b=\\\\ \"]\n";
+  EXPECT_EQ(Given({}, {}, file)->Text("trace"), "1.10");
+  EXPECT_THAT(Given({}, {}, file)->List("trace-headers"), ElementsAre("a=Smith, Ann", "b=\\ "));
+  const auto printed = Given({"--trace=a\n\"b\\", "--workers=007"})->Print();
+  EXPECT_EQ(Given({}, {}, printed)->Text("trace"), "a\n\"b\\");
+  EXPECT_EQ(Given({}, {}, printed)->Number("workers"), 7);
+}
+
+TEST(Settings, AKeyWithEndlessPartsIsRefused) {
+  std::string key = "a";
+  for (int i = 0; i < 200'000; ++i) key += ".a";
+  EXPECT_THAT(Complaint({}, {}, key + " = 1"),
+              HasSubstr("a.toml line 1: expected at most 4096 dots"));
+}
+
 // ---- Where values come from
 
 TEST(Settings, FlagCountsMoreThanEnvironmentThanFileThanDefault) {
