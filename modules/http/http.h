@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "troupe/actors/module.h"
 
 namespace troupe {
@@ -21,6 +22,9 @@ struct HttpOptions {
   // or "*.corp.example". IP addresses, names without a dot, private domains such as ".internal",
   // and the nodes' own names need not be listed. The setting http-hosts adds to them.
   std::vector<std::string> hosts = {};
+  // How long a connection may be idle, also at the public port. It must be longer than a load
+  // balancer keeps one, which is 600 s at Google Cloud. The setting http-idle-limit replaces it.
+  absl::Duration idle_limit = absl::Seconds(620);
 };
 
 class HttpPages;
@@ -46,6 +50,7 @@ class Http final : public Module {
   void AddSettings(std::vector<SettingInfo>& table, SettingSources&) const override;
   absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
   const TextProtocol* protocol() const override;
+  const HttpOptions& options() const;
 
  private:
   class Protocol;

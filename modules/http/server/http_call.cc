@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/renamed.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/http/server/http_topics.h"
@@ -43,6 +44,19 @@ kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
   });
 }
 
+// W3C Trace Context lets a server ignore headers that it cannot pass on, but not fail for them.
+CallMetadata WithTrace(const CallMetadata& metadata, const HttpRequest& request) {
+  constexpr size_t kTraceparentBytesMax = 128, kTracestateBytesMax = 512;
+  constexpr size_t kRoomForIdentity = 1024;
+  const std::string state(request.Header(kTracestate));
+  const size_t parent_bytes = request.traceparent.size();
+  if (parent_bytes == 0 || parent_bytes > kTraceparentBytesMax) return metadata;
+  const CallMetadata traced = metadata.With(kTraceparent, request.traceparent);
+  const bool fits = state.size() <= kTracestateBytesMax &&
+                    traced.bytes() + state.size() + kRoomForIdentity <= kCallMetadataBytesMax;
+  return fits ? traced.With(kTracestate, state) : traced;
+}
+
 // Returns true if a value of this type can be a string in JSON.
 bool TakesString(capnp::Type type) {
   const ValueForm form = FormOf(type);
@@ -60,8 +74,11 @@ std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method)
   std::string out;
   for (const auto& [name, value] : request.query) {
     bool quoted = true;
-    KJ_IF_MAYBE (field, method.schema.getParamType().findFieldByName(name.c_str()))
-      quoted = TakesString(field->getType());
+    for (const auto field : method.schema.getParamType().getFields()) {
+      const auto proto = field.getProto();
+      if (proto.getName() == name.c_str() || FormerNames(proto.getAnnotations()).contains(name))
+        quoted = TakesString(field.getType());
+    }
     absl::StrAppend(&out, out.empty() ? "{" : ",", QuotedJson(name), ":",
                     quoted ? QuotedJson(value) : value);
   }
@@ -94,7 +111,7 @@ std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::str
 SendOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   CallMetadata metadata;
   if (!request.token.empty()) metadata = metadata.With(kAuthorization, request.token);
-  if (!request.traceparent.empty()) metadata = metadata.With(kTraceparent, request.traceparent);
+  metadata = WithTrace(metadata, request);
   SendOptions options{
       .deadline = request.timeout,
       .metadata = identify(metadata),

@@ -13,7 +13,6 @@ namespace troupe {
 namespace {
 
 constexpr auto kHeadLimit = 10 * kj::SECONDS;
-constexpr auto kIdleLimit = 75 * kj::SECONDS;  // Longer than that of common load balancers.
 constexpr size_t kFirstReadBytes = 2 << 10;
 constexpr size_t kReadBytesMax = 64 << 10;
 // After so many reads or requests that did not have to wait, other connections get their turn.
@@ -26,7 +25,7 @@ kj::Duration TimeForTransfer(size_t bytes) { return 30 * kj::SECONDS + TimeOnSlo
 Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer) {
   for (size_t count = 1; !request_.closes; ++count) {
     request_ = {};
-    auto head = ReceiveHead(count == 1 ? kHeadLimit : kIdleLimit);
+    auto head = ReceiveHead(count == 1 ? kHeadLimit : sizes_.idle_limit);
     std::optional<HttpReply> reply = co_await head;
     if (input_.empty()) co_return;
     request_.closes |= reply.has_value();

@@ -22,6 +22,7 @@ namespace troupe {
 struct HttpSizes {
   size_t head_bytes = 64 << 10;
   size_t body_bytes = 0;
+  kj::Duration idle_limit = 620 * kj::SECONDS;  // Between requests. See HttpOptions.
 };
 
 // Returns how long a client may need to send or read so many bytes: 32 kbit/s, as on a phone whose

@@ -12,6 +12,7 @@
 #include "troupe/http/server/openapi.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
@@ -38,8 +39,9 @@ HttpGateway::~HttpGateway() noexcept(false) = default;
 
 kj::Promise<void> HttpGateway::Serve(kj::Own<kj::AsyncIoStream> stream, Identify identify,
                                      std::string address) {
-  auto connection = kj::heap<HttpConnection>(host_.timer(), &buffers_, kj::mv(stream),
-                                             HttpSizes{.body_bytes = options_.body_bytes});
+  auto connection = kj::heap<HttpConnection>(
+      host_.timer(), &buffers_, kj::mv(stream),
+      HttpSizes{.body_bytes = options_.body_bytes, .idle_limit = ToKj(options_.idle_limit)});
   HttpConnection& http = *connection;
   auto answer = [this, &http, identify = std::move(identify), address = std::move(address)] {
     return kj::evalNow([&] { return Answer(http, identify, address); })

@@ -16,6 +16,11 @@ bool IsProbe(const std::string& value) {
   return value.empty() || value == "health" || value == "ready";
 }
 
+bool IsIdleLimit(const std::string& value) {
+  absl::Duration limit;
+  return value.empty() || (absl::ParseDuration(value, &limit) && limit >= absl::Seconds(1));
+}
+
 class WorkerServer final : public TextProtocol::Server {
  public:
   WorkerServer(WorkerSelf& worker, kj::Own<CallOrigin> origin, const HttpOptions& options)
@@ -74,6 +79,7 @@ Http::Http(HttpOptions options) : protocol_(std::make_unique<Protocol>()) {
 }
 Http::~Http() = default;
 const TextProtocol* Http::protocol() const { return protocol_.get(); }
+const HttpOptions& Http::options() const { return protocol_->options; }
 
 void Http::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
   table.push_back({"http-origins", SettingKind::kList, "ORIGIN,...", "",
@@ -85,6 +91,10 @@ void Http::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
        "Further host names by which HTTP clients reach a node without certificates. "
        "Other names of the public DNS are refused, so that no web page can read the node.",
        IsHostPattern});
+  table.push_back({"http-idle-limit", SettingKind::kText, "DURATION", "", "a time from 1s on",
+                   "How long a connection of an HTTP client may be idle. It must be longer than "
+                   "your load balancer keeps one. The default is 620s.",
+                   IsIdleLimit});
   table.push_back(
       {"probe", SettingKind::kText, "QUESTION", "", "health or ready",
        "Does not start a node, but asks the running node with the same settings whether "
@@ -97,6 +107,8 @@ absl::Status Http::Configure(const Settings& settings, ProgramSetup& setup) {
   for (std::string& origin : settings.List("http-origins")) {
     protocol_->options.origins.push_back(std::move(origin));
   }
+  if (const std::string& limit = settings.Text("http-idle-limit"); !limit.empty())
+    absl::ParseDuration(limit, &protocol_->options.idle_limit);
   auto& hosts = protocol_->options.hosts;
   for (std::string& name : settings.List("http-hosts")) hosts.push_back(std::move(name));
   // Clients often use the names by which the nodes find each other.

@@ -48,7 +48,8 @@ void LetScriptRead(const HttpRequest& request, HttpReply& reply) {
   reply.headers +=
       "Access-Control-Allow-Methods: GET, HEAD, POST, DELETE\r\n"
       "Access-Control-Allow-Headers: Authorization, Content-Type, Idempotency-Key, Last-Event-ID, "
-      "Request-Timeout, Traceparent, Troupe-Cluster, Troupe-Fail-Fast\r\n"
+      "Request-Timeout, Traceparent, Tracestate, Troupe-Cluster, "
+      "Troupe-Fail-Fast\r\n"
       "Access-Control-Max-Age: 600\r\n";
 }
 

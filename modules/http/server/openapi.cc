@@ -16,7 +16,7 @@
 #include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/runtime/json_text.h"

@@ -11,6 +11,7 @@
 #include "troupe/ops/check/backup_check.h"
 #include "troupe/ops/config/settings_file.h"
 #include "troupe/ops/spans/span_export.h"
+#include "troupe/ops/status/build_watch.h"
 #include "troupe/ops/status/cluster_log.h"
 #include "troupe/ops/trace/call_tracer.h"
 #include "troupe/ops/waits/waits.h"
@@ -20,19 +21,21 @@
 namespace troupe {
 namespace {
 
-class OpsOfNode final : public NodeExtension {
+class OpsOfNode final : public BuildWatch {
  public:
-  OpsOfNode(NodeSelf& node, SpanExport* spans) : host_(node.machine().control()) {
+  OpsOfNode(NodeSelf& node, SpanExport* spans) : BuildWatch(node), host_(node.machine().control()) {
     if (spans == nullptr) return;
     sending_ =
         spans->Run(host_).eagerlyEvaluate([&node](kj::Exception&& e) { node.Fail(Words(e)); });
   }
 
  private:
-  void OnMap(const SharedMap& map, const Introduction&) override {
+  void OnMap(const SharedMap& map, const Introduction& self) override {
+    BuildWatch::OnMap(map, self);
     log_.OnMap(map, host_.clock().Now());
   }
   void AddStatus(StatusOfNode& status) const override {
+    BuildWatch::AddStatus(status);
     auto events = status.frame.initEvents(static_cast<unsigned>(log_.events().size()));
     for (unsigned i = 0; i < events.size(); ++i) {
       const ClusterEvent& event = log_.events()[i];
@@ -106,6 +109,13 @@ void Ops::AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) 
                    "the path of a file, or http://HOST:4318/v1/traces",
                    "For each call that its caller traces (W3C traceparent), the node writes a span "
                    "to this file, as one line of JSON, or sends it to this collector (OTLP)."});
+  table.push_back({.name = "trace-headers",
+                   .kind = SettingKind::kList,
+                   .placeholder = "NAME=VALUE,...",
+                   .fallback = "",
+                   .expected = "headers, such as x-api-key=1234",
+                   .help = "Headers of the requests to the collector of spans.",
+                   .secret = true});
   table.push_back({kCheckBackupSetting, SettingKind::kText, "PATH|-", "",
                    "a directory or file of `troupe backup`, or - for the standard input",
                    "Does not start a node, but checks whether this build can take over the actors "
@@ -126,7 +136,14 @@ absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
   if (to.empty()) return absl::OkStatus();
   std::shared_ptr<SpanSink> sink;
   if (to.find("://") != std::string::npos) {
-    sink = spans_ = std::make_shared<SpanExport>(to, setup.program);
+    WebHeaders headers;
+    for (const std::string& header : settings.List("trace-headers")) {
+      const size_t equals = header.find('=');
+      if (equals == header.npos)
+        return BadSetting(settings.Find("trace-headers"), "expected NAME=VALUE");
+      headers.emplace_back(header.substr(0, equals), header.substr(equals + 1));
+    }
+    sink = spans_ = std::make_shared<SpanExport>(to, setup.program, std::move(headers));
   } else {
     try {
       sink = std::make_shared<FileSpans>(to);

@@ -18,8 +18,8 @@ constexpr size_t kSpansAtOnce = 1024;
 
 }  // namespace
 
-SpanExport::SpanExport(std::string url, std::string service)
-    : url_(std::move(url)), service_(std::move(service)) {}
+SpanExport::SpanExport(std::string url, std::string service, WebHeaders headers)
+    : url_(std::move(url)), service_(std::move(service)), headers_(std::move(headers)) {}
 
 void SpanExport::Write(std::string line) {
   const std::lock_guard lock(mutex_);
@@ -55,7 +55,7 @@ kj::Promise<void> SpanExport::Send(Host& host) {
   std::string request = TakeRequest();
   if (request.empty()) return kj::READY_NOW;
   return WebClient::Of(host)
-      .Send({.url = url_, .body = std::move(request)})
+      .Send({.url = url_, .body = std::move(request), .headers = headers_})
       .then([](WebAnswer&& answer) {
         if (answer.status / 100 == 2) return;
         Throw(Failed(absl::StrCat("status ", answer.status)));

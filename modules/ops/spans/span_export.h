@@ -9,6 +9,7 @@
 #include <string>
 
 #include "kj/async.h"
+#include "troupe/fetch/web_request.h"
 #include "troupe/ops/tracing.h"
 #include "troupe/runtime/host.h"
 
@@ -20,7 +21,7 @@ class SpanExport final : public SpanSink {
  public:
   // `url` is where the collector takes traces, such as http://localhost:4318/v1/traces. `service`
   // is the name of the program.
-  SpanExport(std::string url, std::string service);
+  SpanExport(std::string url, std::string service, WebHeaders headers = {});
 
   void Write(std::string line) override;
   // Sends spans until the returned promise is dropped. Must be called on the event loop of `host`.
@@ -32,6 +33,7 @@ class SpanExport final : public SpanSink {
 
   const std::string url_;
   const std::string service_;
+  const WebHeaders headers_;
   std::mutex mutex_;
   std::deque<std::string> waiting_;  // Guarded by mutex_, as is `dropped_`.
   uint64_t dropped_ = 0;

@@ -96,12 +96,11 @@ void Tracing::After(const CallInfo& call, const CallResult& result) {
   const auto own = TraceContext::Parse(call.metadata.Find(kTraceparent));
   if (!caller || !caller->sampled || !own || result.moved) return;
   const absl::Time end = call.arrived + result.queued + result.ran + result.held;
-  const std::vector<Json> attributes = {
-      Attribute("troupe.actor", absl::StrCat(call.type, "/", call.actor.key)),
-      Attribute("troupe.node", call.node),
-      Attribute("troupe.queued_us", Microseconds(result.queued)),
-      Attribute("troupe.ran_us", Microseconds(result.ran)),
-      Attribute("troupe.held_us", Microseconds(result.held))};
+  const std::vector<Json> attributes = {Attribute("troupe.actor", call.actor.ToString(call.type)),
+                                        Attribute("troupe.node", call.node),
+                                        Attribute("troupe.queued_us", Microseconds(result.queued)),
+                                        Attribute("troupe.ran_us", Microseconds(result.ran)),
+                                        Attribute("troupe.held_us", Microseconds(result.held))};
   Json span = Json::Object({{"traceId", TraceId(own->trace)},
                             {"spanId", SpanId(own->parent)},
                             {"parentSpanId", SpanId(caller->parent)},
@@ -110,6 +109,8 @@ void Tracing::After(const CallInfo& call, const CallResult& result) {
                             {"startTimeUnixNano", absl::StrCat(absl::ToUnixNanos(call.arrived))},
                             {"endTimeUnixNano", absl::StrCat(absl::ToUnixNanos(end))},
                             {"attributes", attributes}});
+  if (const std::string state(call.received.Find(kTracestate)); !state.empty())
+    span.Add({{"traceState", state}});
   if (result.error != nullptr) {
     // Code 2 is STATUS_CODE_ERROR.
     span.Add({{"status", Json::Object({{"code", 2}, {"message", Words(*result.error)}})}});

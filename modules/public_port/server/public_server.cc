@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "troupe/http/http.h"
 #include "troupe/http/server/http_origins.h"
 #include "troupe/public_port/server/foreign_pages.h"
 #include "troupe/public_port/server/user_request.h"
@@ -33,6 +34,14 @@ Refusal UnknownPath(const HttpRequest& request) {
   return {PublicReason::kUnknownPath, "no page or route has the path " + PathForLog(request)};
 }
 
+kj::Duration IdleLimitOf(const Registry& registry) {
+  for (const auto& module : registry.modules()) {
+    if (const auto* http = dynamic_cast<const Http*>(module.get()))
+      return ToKj(http->options().idle_limit);
+  }
+  return ToKj(HttpOptions().idle_limit);
+}
+
 }  // namespace
 
 struct PublicServer::Connection {
@@ -43,7 +52,8 @@ struct PublicServer::Connection {
         seat(its_seat),
         answering(its_answering),
         http(worker.host.timer(), nullptr, kj::mv(stream),
-             {kPublicHeadBytes, worker.options.limits.body_bytes}) {
+             {kPublicHeadBytes, worker.options.limits.body_bytes,
+              IdleLimitOf(worker.self.registry)}) {
     http.on_held = [this](size_t bytes) { seat.HoldBytes(bytes); };
   }
 

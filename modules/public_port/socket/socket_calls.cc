@@ -5,7 +5,7 @@
 
 #include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/credentials.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/runtime/fail.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "kj/encoding.h"
 #include "troupe/actors/calls/proxied_call.h"
-#include "troupe/http/json/json_document.h"
+#include "troupe/json/json_document.h"
 
 namespace troupe {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "troupe/http/json/json_document.h"
+#include "troupe/json/json_document.h"
 #include "troupe/permissions/key_pattern.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"

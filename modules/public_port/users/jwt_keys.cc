@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "kj/debug.h"
-#include "troupe/http/json/json_document.h"
+#include "troupe/json/json_document.h"
 #include "troupe/runtime/file_lines.h"
 #include "troupe/runtime/tls/x509.h"
 

@@ -4,6 +4,7 @@
 #include <toml++/toml.h>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/file_lines.h"
 
 namespace troupe {
 
@@ -21,6 +22,8 @@ absl::StatusOr<PublicRules> PublicRules::OfToml(const std::string& text, const R
   const auto bad = [](const toml::source_region& place, const std::string& why) {
     return absl::InvalidArgumentError(absl::StrCat("line ", place.begin.line, ": ", why));
   };
+  if (const std::string why = WhyTooDeepForToml(text); !why.empty())
+    return absl::InvalidArgumentError(why);
   const auto file = toml::parse(text);
   if (!file)
     return bad(file.error().source(), "not TOML: " + std::string(file.error().description()));

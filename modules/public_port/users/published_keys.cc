@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/fetch/web_client.h"
-#include "troupe/http/json/json_document.h"
+#include "troupe/json/json_document.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
