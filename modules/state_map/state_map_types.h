@@ -15,6 +15,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "capnp/any.h"
 #include "capnp/capability.h"
 #include "troupe/actors/names/big_endian.h"
@@ -40,7 +41,8 @@ Number NarrowStored(Stored stored, const UntypedStateMap* map) {
 template <typename Key>
 struct MapKey {
   static_assert(sizeof(Key) == 0,
-                "the key of a StateMap must be a std::string, an integer, or a std::pair of keys");
+                "the key of a StateMap must be a std::string, an integer, an absl::Time, or a "
+                "std::pair of keys");
 };
 
 // All integers take 8 bytes. The highest bit of a signed integer is inverted, so that negative
@@ -58,6 +60,32 @@ struct MapKey<Key> {
     const std::string_view own = bytes.substr(0, 8);
     bytes.remove_prefix(own.size());
     return NarrowStored<Key>(FromBigEndian(own) ^ kInverted, map);
+  }
+};
+
+// Seconds since 1970, and the quarters of nanoseconds beyond them, which is all that a time has.
+// The extreme seconds stand for the infinities.
+template <>
+struct MapKey<absl::Time> {
+  using In = absl::Time;
+  static constexpr absl::Duration kSecond = absl::Seconds(1);
+  static constexpr int64_t kQuartersOfSecond = 4'000'000'000;
+
+  static std::string Code() { return "t"; }
+  static void Append(In key, std::string& out) {
+    const int64_t seconds = absl::ToUnixSeconds(key);
+    const bool is_infinite = seconds == INT64_MAX || seconds == INT64_MIN;
+    MapKey<int64_t>::Append(seconds, out);
+    MapKey<int64_t>::Append(
+        is_infinite ? 0 : (key - absl::FromUnixSeconds(seconds)) * kQuartersOfSecond / kSecond,
+        out);
+  }
+  static absl::Time Take(std::string_view& bytes, const UntypedStateMap* = nullptr) {
+    const int64_t seconds = MapKey<int64_t>::Take(bytes);
+    const int64_t quarters = MapKey<int64_t>::Take(bytes);
+    if (seconds == INT64_MAX) return absl::InfiniteFuture();
+    if (seconds == INT64_MIN) return absl::InfinitePast();
+    return absl::FromUnixSeconds(seconds) + kSecond * quarters / kQuartersOfSecond;
   }
 };
 

@@ -319,6 +319,20 @@ TEST_F(PageTreeTest, ADamagedHeadPageDoesNotMakeTheMapSeemEmpty) {
   EXPECT_EQ(Tree().size(), 0u);
 }
 
+TEST(MapKey, ATimeKeepsItsOrderAndAllItsDigits) {
+  const absl::Time epoch = absl::UnixEpoch();
+  std::string before;
+  for (const absl::Time time :
+       {absl::InfinitePast(), epoch - absl::Milliseconds(1500), epoch - absl::Nanoseconds(1), epoch,
+        epoch + absl::Nanoseconds(0.25), epoch + absl::Hours(9'000'000), absl::InfiniteFuture()}) {
+    std::string bytes;
+    MapKey<absl::Time>::Append(time, bytes);
+    std::string_view rest = bytes;
+    EXPECT_EQ(MapKey<absl::Time>::Take(rest), time);
+    EXPECT_LT(std::exchange(before, bytes), bytes);
+  }
+}
+
 TEST(MapKey, IsSortedLikeTheKeyItself) {
   using Key = std::pair<std::string, int64_t>;
   std::map<Key, std::string> encoded;
