@@ -1,5 +1,5 @@
-# An image with two statically linked programs: a sample node, and the command troupe. Beside them,
-# it has only the time zones for reminders, and the authorities that Fetch() trusts.
+# An image with two programs: a sample node, and the command troupe. Beside them, it has only the
+# node's shared libraries, the time zones for reminders, and the authorities that Fetch() trusts.
 #
 #   docker build --tag troupe-hello .
 #   docker build --tag troupe-bank --build-arg SAMPLE=bank .
@@ -16,9 +16,9 @@ RUN /troupe/dev setup
 COPY . /troupe
 ARG SAMPLE=hello
 RUN --mount=type=cache,target=/root/.cache/ccache cd /troupe && \
-    ./dev build release troupe-${SAMPLE}-static troupe-static && \
-    deploy/image_context.sh /out build/release/static/troupe-${SAMPLE} build/release/static/troupe && \
-    deploy/notices.sh >/out/root/NOTICES && rm -rf build
+    ./dev build release troupe-${SAMPLE} troupe-static && \
+    deploy/image_context.sh /out build/release/bin/troupe-${SAMPLE} build/release/static/troupe && \
+    deploy/notices.sh build/release/bin/troupe-${SAMPLE} >/out/root/NOTICES && rm -rf build
 
 FROM scratch
 COPY --from=compiled /out/root /

@@ -143,7 +143,7 @@ stop_nodes() {
 
 make_network
 for sample; do
-  if ! "$here/image.sh" "$static/troupe-$sample" "troupe-$sample" "$static/troupe" >"$work/image.log" 2>&1 ||
+  if ! "$here/image.sh" "$bin/troupe-$sample" "troupe-$sample" "$static/troupe" >"$work/image.log" 2>&1 ||
     { [[ $sample == "$1" ]] && ! podman run --rm --pull=never --network none --no-healthcheck \
       "localhost/troupe-$sample" --help >"$work/image.log" 2>&1; }; then
     tail -n 3 "$work/image.log"

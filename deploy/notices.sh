@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# notices.sh: prints the licences of troupe and of the libraries and data that an image may contain.
+# notices.sh [PROGRAM]: prints the licences of troupe, of the libraries and data that an image may
+# contain, and of the shared libraries of PROGRAM.
 # It takes them from the installed Debian packages, and warns of each that it does not find.
 set -euo pipefail
 
 cat "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../LICENSE"
-for package in ca-certificates tzdata libc6 libstdc++6 nlohmann-json3-dev zlib1g-dev \
+mapfile -t shared < <(ldd "$@" 2>/dev/null | awk '$2 == "=>" { print "*/" $1 }' |
+  xargs -r dpkg --search | cut -d : -f 1 | sort -u)
+for package in "${shared[@]}" ca-certificates tzdata libc6 libstdc++6 nlohmann-json3-dev zlib1g-dev \
   lib{absl,bz2,capnp,lz4,rocksdb,snappy,ssl,tomlplusplus,uv1,xxhash,zstd}-dev; do
   printf '\n==> %s <==\n' "$package"
   cat "/usr/share/doc/$package/copyright" || echo "notices.sh: add the licence of $package yourself" >&2

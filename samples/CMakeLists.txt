@@ -46,7 +46,3 @@ target_include_directories(troupe-chat-node PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/
 troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)
-
-foreach(program hello counter bank savings chat-node wordcount)
-  troupe_static_program(troupe-${program} troupe::all)
-endforeach()

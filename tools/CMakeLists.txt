@@ -29,7 +29,14 @@ foreach(module ${modules})
   endif()
 endforeach()
 
-troupe_static_program(troupe)
+# The command as one file, in build/static. Only containers and releases build it. It sends no request
+# to a web service, so it does without libcurl.
+get_target_property(libraries troupe LINK_LIBRARIES)
+add_executable(troupe-static EXCLUDE_FROM_ALL $<TARGET_OBJECTS:troupe>)
+target_link_libraries(troupe-static PRIVATE ${libraries})
+set_target_properties(troupe-static PROPERTIES
+  RULE_LAUNCH_LINK "\"${CMAKE_CURRENT_SOURCE_DIR}/cmake/link_static.sh\" --without curl"
+  OUTPUT_NAME troupe RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/static)
 if(NOT TROUPE_INSTALL)
   return()
 endif()

@@ -11,7 +11,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/json/json_listing.h"
-#include "troupe/http/json/json_message.h"
+#include "troupe/json/json_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -71,7 +71,7 @@ set(CPACK_DEBIAN_TROUPE_PACKAGE_SHLIBDEPS ON)
 set(CPACK_COMPONENT_TROUPE_DEPENDS tools)
 # All packages that the project of `troupe new` needs.
 set(CPACK_DEBIAN_TROUPE_PACKAGE_DEPENDS "g++ (>= 4:12), cmake (>= 3.24), make, pkgconf, capnproto, \
-libcapnp-dev, libuv1-dev, librocksdb-dev, zlib1g-dev, \
+libcapnp-dev, libuv1-dev, librocksdb-dev, zlib1g-dev, libcurl4-openssl-dev, \
 libabsl-dev, libssl-dev, libgmock-dev, tzdata")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}

@@ -53,7 +53,7 @@ function(troupe_add_test name)
   math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * ${TROUPE_TEST_SLOWDOWN}")
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${TROUPE_TEST_LABEL};${ARG_LABELS}"
-    ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
+    ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp;no_proxy=*")
 endfunction()
 
 # troupe_test(name SOURCES ... DEPENDS ... [SCHEMAS ...] [TIMEOUT seconds] [LABELS ...]): builds a

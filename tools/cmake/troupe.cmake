@@ -259,14 +259,3 @@ function(troupe_program name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
   troupe_program_schemas(${name} ${ARG_SCHEMAS})
 endfunction()
-
-# troupe_static_program(name library...): adds the target name-static, which links the program again,
-# into build/static, so that it needs no other file. Only containers and releases build it.
-function(troupe_static_program name)
-  get_target_property(libraries ${name} LINK_LIBRARIES)
-  add_executable(${name}-static EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${name}>)
-  target_link_libraries(${name}-static PRIVATE ${ARGN} ${libraries})
-  troupe_link_statically(${name}-static)
-  set_target_properties(${name}-static PROPERTIES
-    OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/static)
-endfunction()

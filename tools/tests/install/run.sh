@@ -76,13 +76,28 @@ grep -q 'paid, but never shipped' <<<"$("$work/shop/build/shop_test" 2>&1 || tru
 copy_project "$here/../../../modules/compute/samples/pi"
 build_project pi
 "$work/installed/bin/troupe" run -n 4 "$work/pi/build/pi" | grep -q '^3\.14159265358'
-echo 'troupe_link_statically(my-shop)' >>"$work/my-shop/CMakeLists.txt"
-cmake --build "$work/my-shop/build" --target my-shop
-if ldd "$work/my-shop/build/my-shop" >/dev/null 2>&1; then
-  echo "my-shop was not linked statically" >&2
+# A program of the core links statically. One with libcurl does, or the configuration says why not.
+mkdir "$work/static"
+echo '#include "troupe/actors/main.h"
+int main(int argc, char** argv) { return troupe::Main(argc, argv).Run(); }' >"$work/static/main.cc"
+echo 'cmake_minimum_required(VERSION 3.24)
+project(bare CXX)
+find_package(troupe REQUIRED)
+add_executable(bare main.cc)
+troupe_link_statically(bare)
+target_link_libraries(bare PRIVATE troupe::actors)' >"$work/static/CMakeLists.txt"
+build_project static
+if ldd "$work/static/build/bare" >/dev/null 2>&1; then
+  echo "bare was not linked statically" >&2
   exit 1
 fi
-"$work/my-shop/build/my-shop" --help >/dev/null
+"$work/static/build/bare" --help >/dev/null
+echo 'troupe_link_statically(my-shop)' >>"$work/my-shop/CMakeLists.txt"
+if said=$(cmake "$work/my-shop/build" 2>&1); then
+  cmake --build "$work/my-shop/build" --target my-shop
+else
+  tr -s ' \n' ' ' <<<"$said" | grep -q 'these libraries are missing: lib.*\.a'
+fi
 
 export PATH=$work/installed/bin:$PATH PKG_CONFIG_PATH=$work/installed/lib/pkgconfig
 cd "$work/install"
