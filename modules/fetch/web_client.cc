@@ -139,8 +139,9 @@ Task<WebAnswer> WebClient::SendWithRetries(WebRequest request, WebSending sendin
   }
   const absl::Duration patience =
       request.give_up_after.value_or(sending.patience.value_or(request.timeout));
-  auto first_place = WaitForPlaceUntil(request.url, host_.clock().Now() + patience);
-  kj::Own<WebPlace> place = co_await first_place;
+  kj::Own<WebPlace> place;
+  auto first_place = TakePlace(request.url, host_.clock().Now() + patience, place);
+  co_await first_place;
   if (place.get() == nullptr) {
     Throw(Overloaded(absl::StrCat(origin, " was not asked within ", absl::FormatDuration(patience),
                                   ": earlier requests held all connections that it may have")));
@@ -170,8 +171,8 @@ Task<WebAnswer> WebClient::SendWithRetries(WebRequest request, WebSending sendin
         host_.clock().Now() + (*next - now) < end) {
       auto paused = host_.timer().afterDelay(ToKj(*next - now));
       co_await paused;
-      auto next_place = WaitForPlaceUntil(request.url, end);
-      place = co_await next_place;
+      auto next_place = TakePlace(request.url, end, place);
+      co_await next_place;
     }
     if (place.get() == nullptr || clock.Now() >= EndOfAttempts(policy, earlier))
       co_return GiveUp(std::move(attempt), verdict, request);
@@ -180,12 +181,17 @@ Task<WebAnswer> WebClient::SendWithRetries(WebRequest request, WebSending sendin
 
 // ---- Places
 
-// Returns null if there is no place by then.
-Task<kj::Own<WebPlace>> WebClient::WaitForPlaceUntil(std::string url, absl::Time end) {
+// Leaves `place` null if there is none by then.
+kj::Promise<void> WebClient::TakePlace(std::string url, absl::Time end, kj::Own<WebPlace>& place) {
   Task<kj::Own<WebPlace>> placed = WaitForPlace(std::move(url));
-  if (placed.Returned() != nullptr || end == absl::InfiniteFuture()) return placed;
-  auto late = host_.timer().afterDelay(ToKj(end - host_.clock().Now()));
-  return kj::mv(placed).AsPromise().exclusiveJoin(late.then([] { return kj::Own<WebPlace>(); }));
+  if (kj::Own<WebPlace>* const at_once = placed.Returned()) {
+    place = kj::mv(*at_once);
+    return ReadyNow();
+  }
+  return kj::mv(placed)
+      .AsPromise()
+      .then([&place](kj::Own<WebPlace>&& got) { place = kj::mv(got); })
+      .exclusiveJoin(host_.timer().afterDelay(ToKj(end - host_.clock().Now())));
 }
 
 // The connections are divided twice: among domains, because one partner may have a name for each of

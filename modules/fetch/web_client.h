@@ -77,7 +77,7 @@ class WebClient final {
   class Place;
 
   Task<WebAnswer> SendWithRetries(WebRequest request, WebSending sending);
-  Task<kj::Own<WebPlace>> WaitForPlaceUntil(std::string url, absl::Time end);
+  kj::Promise<void> TakePlace(std::string url, absl::Time end, kj::Own<WebPlace>& place);
   kj::Promise<WebAttempt> AskFake(const WebRequest& request);
   kj::Promise<WebAttempt> AskService(const WebRequest& request, const RequestHead& head);
   PartnerGate* FindGate(const std::string& origin) const;

@@ -99,14 +99,14 @@ std::optional<Attempted> Effects::WhyNoAttempt(Owner& owner, const Entry& entry)
 }
 
 // A first attempt may wait for hours. Its step says so meanwhile, so that a failover does not make
-// its outcome unknown. Returns null if the effect is given up.
+// its outcome unknown. The wait ends early if the effect is given up.
 Task<kj::Own<WebPlace>> Effects::WaitForPlace(Owner& owner, uint32_t number, Entry& entry) {
   auto placed = entry.attempt.wait_for_place(owner.host());
   if (placed.Returned() != nullptr) return placed;
   if (!entry.may_have_begun && entry.step.failures == 0 &&
       std::exchange(entry.step.link, kNothingHasLeft) != kNothingHasLeft)
     Rewrite(owner, number);
-  auto left = entry.leaves_queue.MakePromise().then([] { return kj::Own<WebPlace>(); });
+  auto left = entry.leaves_queue.MakePromise().then([] { return kj::heap<WebPlace>(); });
   return kj::mv(placed).AsPromise().exclusiveJoin(kj::mv(left));
 }
 

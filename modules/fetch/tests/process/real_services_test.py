@@ -62,7 +62,10 @@ class RealServices(unittest.TestCase):
         fetch(*(server.url + target for target in targets))
         fetch(*("http://pay.test" + target for target in targets), http_proxy=server.url)
         sent = [head.split()[1] for head in server.heads]
-        self.assertEqual(sent, targets + ["http://pay.test" + target for target in targets])
+        self.assertEqual(sent[: len(targets)], targets)
+        # Some versions of libcurl give a proxy no empty query.
+        proxied = [target.removesuffix("?") for target in sent[len(targets):]]
+        self.assertEqual(proxied, ["http://pay.test" + one.removesuffix("?") for one in targets])
 
     def test_a_partner_has_the_last_word_about_its_proxy(self):
         server, proxy = Server(answer(b"direct")), Server(answer(b"proxied"))
