@@ -64,9 +64,9 @@ class BuyerActor final : public Buyer::Actor, public troupe::WithReminders {
       co_return co_await paying;
     }
     if (context().key() == "fetches") {
-      const troupe::WebRequest request{.url = FromEnvironment("TILL"),
-                                       .headers = {{"Content-Type", "application/json"}},
-                                       .body = "{\"note\": \"" + std::to_string(price_) + "\"}"};
+      troupe::WebRequest request{.url = FromEnvironment("TILL")};
+      request.body = "{\"note\": \"" + std::to_string(price_) + "\"}";
+      request.headers.emplace_back("Content-Type", "application/json");
       co_await Fetch(context(), request);
       co_return;
     }
