@@ -165,6 +165,7 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   Publish(3);
   BackUpAndStartAnew();
   Interrupt();
+  cluster_->Run(absl::Seconds(1));  // Clients get cluster maps with a delay.
   EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
               HasSubstr("A restore runs or was interrupted"));
   EXPECT_FALSE(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))).healthy());
