@@ -76,13 +76,13 @@ class CalendarReminderTest : public ClusterFixture {
 
 TEST_P(CalendarReminderTest, AMovedTimeRunsOnceForEachDateAlsoIfItHasPassedAlready) {
   Begin("2026-01-05 00:00Z");
-  ASSERT_EQ(Set({.cron = "0 2 * * *", .time_zone = "UTC"}), "");
+  ASSERT_EQ(Set({.cron = "0 2 * * *", .time_zone = "UTC"}), "no error");
   JumpTo("2026-01-05 02:00Z");
   cluster_->Run(absl::Seconds(3));
-  ASSERT_EQ(Set({.cron = "0 3 * * *", .time_zone = "UTC"}), "");
+  ASSERT_EQ(Set({.cron = "0 3 * * *", .time_zone = "UTC"}), "no error");
   JumpTo("2026-01-05 03:00Z");
   JumpTo("2026-01-06 02:30Z");
-  ASSERT_EQ(Set({.cron = "0 1 * * *", .time_zone = "UTC"}), "");
+  ASSERT_EQ(Set({.cron = "0 1 * * *", .time_zone = "UTC"}), "no error");
   cluster_->Run(absl::Seconds(1));
   ExpectServed({"2026-01-05 02:00Z", "2026-01-06 01:00Z"});
 }
