@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # listing_test.sh TROUPE NODE: `troupe actors workflows` lists workflows by their status, also after
 # a kill of their node, and activates only the actors that it shows. `troupe workflows` retries the
-# stuck ones, or lets them fail.
+# stuck ones, or lets them fail. `troupe restore` lists those that it leaves out, and counts others.
 set -euo pipefail
 
 command=$1 program=$2
@@ -67,3 +67,12 @@ start corrected
 troupe workflows retry '*'
 until_true lists '' --status stuck
 until_true lists 'Trip/ann 1 Trip/anna bug Trip/bob bug Trip/cy 1 Trip/cy bug Trip/dan 1' --status running
+
+troupe backup "$work/backup"
+troupe actors rm Trip/cy
+said=$(troupe restore "$work/backup" --actor Trip/cy)
+[[ $said == *'2 open and 0 ended'*'"1" (running)'*'"bug" (running)'* ]]
+lists '' Trip/cy
+said=$(troupe restore "$work/backup" --yes --without Hotel) || true  # It refuses Trip/cy now.
+[[ $said == *' 6 workflows go on'*'the cluster is held'* ]]
+lists 'Trip/dan 1' Trip/d --status running

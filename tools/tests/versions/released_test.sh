@@ -25,6 +25,7 @@ for archive in "$here"/released/*.tar.xz; do
   start "$bin" n1
   await_health "$bin"
   "$bin/troupe" restore "$work/backups" --release-as-service &>"$work/restore.log"
+  grep -q '^  [1-9][0-9]* overdue reminders run' "$work/restore.log"
   check_all
   echo "the data directory and the backups of $(basename "$archive" .tar.xz) are understood"
 done
