@@ -349,7 +349,10 @@ OfflineRun::Verdict OfflineRuns::Run::Replay(ActorBase& object, ActorPart* part)
   const CallHeader& header = begun_->header;
   std::optional<MethodContext> context;
   kj::Promise<void> running = nullptr;
-  frame_.emplace(actor_.access().id(), part_turn_ ? part_turn_->id : journal_->run(), header.chain);
+  const ActorId& self = actor_.access().id();
+  frame_.emplace(self,
+                 part_turn_ ? DerivedId(part_turn_->id, self, 0, table(), 0) : journal_->run(),
+                 header.chain);
   journal_->Attach(*this);
   KJ_DEFER(journal_->Detach(); frame_.reset());  // Before the destructors of the code run.
   const auto work = [&]() -> kj::Promise<void> {
@@ -369,7 +372,8 @@ OfflineRun::Verdict OfflineRuns::Run::Replay(ActorBase& object, ActorPart* part)
 
 OfflineRun::Verdict OfflineRuns::Run::Judge() const {
   if (journal_->DescribeOmittedEffects().empty()) return {kFits};
-  const std::string why = journal_->WhyPaused(absl::InfiniteFuture());
+  // A node would wait a moment before it calls the run paused, but here nothing more can happen.
+  const std::string why = journal_->WhyPaused(actor_.host().clock().Now() + absl::Hours(1));
   if (!why.empty() || !needs_node_.empty()) return Pauses(why);
   const std::string wait = journal_->DescribeWait();
   return {kUnknown, absl::StrCat("its replay waits for ", wait.empty() ? "something" : wait,

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # waiting_methods_test.sh TROUPE TILLS RENAMED: several builds check whether they can go on with the
 # methods that wait in a node. Then a build with declared renames takes over, and is taken back.
-set -euo pipefail
+set -Eeuo pipefail
 
 command=$1 first=$2 renamed=$3
 # shellcheck source=/dev/null
