@@ -68,7 +68,7 @@ fails 'expected either --as-service or --as-copy' release
 fails 'names or addresses of hosts' release --as-copy --allow https://pay.example/
 "$command" release --as-copy --allow Pay.example:8443 --nodes "$seeds" | grep 'only pay.example:8443'
 call Account/4 deposit '{"amount": 1}'
-[[ $("$command" status --nodes "$seeds") == *'This cluster is a copy'* ]]
+[[ $("$command" status --nodes "$seeds") == *'a copy, which reaches only pay.example:8443'* ]]
 fails 'a copy never becomes the service' release --as-service
 "$command" backup "$work/copy" --nodes "$seeds"
 fails 'the backup is that of a copy' restore "$work/copy" --yes --release-as-service

@@ -286,6 +286,15 @@ std::string CrashLines(const std::vector<CrashRow>& crashes, Paint paint) {
   return out;
 }
 
+// Has a line of its own, because a worse finding may take the headline.
+std::string LineOfRestoration(const Restoration& restoration) {
+  if (restoration.held()) return "restored held until `troupe release`\n";
+  if (!restoration.is_copy) return "";
+  const std::string hosts = absl::StrJoin(restoration.hosts, ", ");
+  return absl::StrCat("restored as a copy, which reaches ",
+                      hosts.empty() ? "no host outside" : "only " + hosts, "\n");
+}
+
 }  // namespace
 
 std::string ToTable(const StatusReport& report, Paint paint) {
@@ -293,6 +302,7 @@ std::string ToTable(const StatusReport& report, Paint paint) {
   const char* colour = grade == Grade::kGood ? kGreen : grade == Grade::kWarning ? kYellow : kRed;
   std::string out = absl::StrCat(Painted(Summary(report), colour, paint), "\n\ncluster  ",
                                  report.cluster, ", cluster map version ", report.version, "\n");
+  out += LineOfRestoration(report.restoration);
   absl::StrAppend(&out, "decides  ", report.coordinator.empty() ? "nobody now" : report.coordinator,
                   " coordinates; voters ", absl::StrJoin(report.voters, ", "), "\n");
   absl::StrAppend(&out, ConfigLines(report), TypesLine(report), ProgramLines(report));

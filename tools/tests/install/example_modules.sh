@@ -11,7 +11,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/troupe"
 cd "$work"
 cp -r "$modules"/{dashboard,fetch,reminders,state_map} troupe
-rm -r troupe/*/tests
+rm -r troupe/*/tests troupe/*/command  # The latter is a part of the command troupe.
 capnp compile -I"$include" -oc++ troupe/*/*.capnp
 flags=(-I . -I "$include")
 # Newer compilers need troupe's replacement for a header of Cap'n Proto 0.9.
