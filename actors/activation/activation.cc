@@ -1193,7 +1193,8 @@ void Activation::StayAfterAll() {
 // end of a savepoint, because the next primary has it, too. Once the shard has
 // stopped admitting calls for the move, the move does not wait for queued calls either.
 bool Activation::busy() const {
-  if (MayBeLeftToReplay()) return false;
+  // A method whose results are held back can only go on at the next primary (P6.8).
+  if (holds_results_ || MayBeLeftToReplay()) return false;
   const bool only_tentative = tentative() && turn_ == nullptr;
   const bool only_queued = self_.shard.moving() && !running() && !parts_wait();
   return (!idle() && !only_tentative && !only_queued) || retirement_.for_move();

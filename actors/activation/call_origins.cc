@@ -62,7 +62,8 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   // Resolves to `results` as soon as the actor may read them (newer_calls.h).
   kj::Promise<Payload> WhenKnown(const CalledMethod& called, Payload results) {
-    if (calls_ == nullptr || HoldNewerResults(calls_->self_, called, results).empty())
+    if (calls_ == nullptr ||
+        !calls_->self_.turns.HoldsBack(called.type, called.interface_id, called.method_id, results))
       return results;
     auto again = [self = kj::addRef(*this), called, results = std::move(results)]() mutable {
       return self->WhenKnown(called, std::move(results));

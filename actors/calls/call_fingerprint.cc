@@ -12,6 +12,7 @@
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/words.h"
 
 // The hash of a value is a sum with one term for each part that is not zero, so a default hashes to
 // 0 and adds nothing to its parent. Each term also depends on the place of its part.
@@ -20,7 +21,6 @@ namespace troupe {
 namespace fingerprint {
 namespace {
 
-using MaybeSchema = std::optional<capnp::StructSchema>;
 using Bytes = kj::ArrayPtr<const kj::byte>;
 
 enum class Part : uint64_t { kWord = 1, kPointer, kLength, kElement, kEntry, kRef, kCall, kOther };
@@ -59,7 +59,10 @@ uint64_t OfRef(capnp::AnyPointer::Reader pointer) {
 }
 
 uint64_t OfPointer(capnp::AnyPointer::Reader pointer, capnp::Type type);
+// Two types for what has no schema. The second stands for a typed field of another program.
 capnp::Type AnyType() { return capnp::schema::Type::ANY_POINTER; }
+capnp::Type UnknownType() { return capnp::schema::Type::VOID; }
+bool IsUntyped(capnp::Type type) { return type.isAnyPointer() || type.isVoid(); }
 
 bool IsPointer(capnp::Type type) {
   return type.isText() || type.isData() || type.isList() || type.isStruct() || type.isInterface() ||
@@ -77,9 +80,34 @@ uint16_t TagOf(capnp::AnyStruct::Reader in, capnp::StructSchema schema) {
   return at + 2 <= data.size() ? static_cast<uint16_t>(data[at] | data[at + 1] << 8) : 0;
 }
 
+// A message gives its refs only to a reader with an origin. Nobody calls through this one.
+class IdleOrigin final : public CallOrigin {
+  kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
+                            const SendOptions&) override {
+    return Failed("this ref is only compared");
+  }
+};
+
+// Hashes the message in a Data field. Its schema is unknown, so whatever looks like an empty text
+// counts as one.
+uint64_t OfEncodedCall(capnp::Data::Reader bytes) {
+  if (bytes.size() == 0) return 0;
+  IncomingMessage message(Payload::Own(CopyWords(bytes)), kj::refcounted<IdleOrigin>());
+  return OfPointer(message.root(), UnknownType());
+}
+
+bool HoldsEncodedCall(capnp::StructSchema::Field field) {
+  constexpr uint64_t kEncodedCall = 0xd3b8e61f7a4c9040;  // As in modules/patterns/topic.capnp.
+  for (const auto annotation : field.getProto().getAnnotations()) {
+    if (annotation.getId() == kEncodedCall) return true;
+  }
+  return false;
+}
+
 // A null pointer stands for the field's default, so the default hashes to 0, too.
 uint64_t OfField(capnp::AnyPointer::Reader pointer, capnp::StructSchema::Field field) {
   if (pointer.isNull()) return 0;
+  if (HoldsEncodedCall(field)) return OfEncodedCall(pointer.getAs<capnp::Data>());
   const capnp::AnyStruct::Reader usual(field.getProto().getSlot().getDefaultValue());
   const uint64_t value = OfPointer(pointer, field.getType());
   const uint64_t of_default = OfPointer(PointerOf(usual, 0), field.getType());
@@ -111,15 +139,16 @@ bool LooksLikeEmptyText(capnp::AnyPointer::Reader pointer) {
          list.getRawBytes()[0] == 0;
 }
 
-uint64_t OfPointers(capnp::AnyStruct::Reader in, MaybeSchema schema) {
+// `type` is that of the struct.
+uint64_t OfPointers(capnp::AnyStruct::Reader in, capnp::Type type) {
   auto pointers = in.getPointerSection();
   if (pointers.size() == 0) return 0;
-  uint64_t sum = schema ? OfKnownPointers(in, *schema) : 0;
-  const uint32_t known = schema ? schema->getProto().getStruct().getPointerCount() : 0;
-  for (uint32_t i = known; i < pointers.size(); ++i) {
-    if (schema && LooksLikeEmptyText(pointers[i])) continue;  // A newer program has written it.
-    sum += Term(Part::kPointer, i, OfPointer(pointers[i], AnyType()));
-  }
+  uint64_t sum = type.isStruct() ? OfKnownPointers(in, type.asStruct()) : 0;
+  const uint32_t known =
+      type.isStruct() ? type.asStruct().getProto().getStruct().getPointerCount() : 0;
+  const capnp::Type others = type.isAnyPointer() ? AnyType() : UnknownType();
+  for (uint32_t i = known; i < pointers.size(); ++i)
+    sum += Term(Part::kPointer, i, OfPointer(pointers[i], others));
   return sum;
 }
 
@@ -138,10 +167,14 @@ uint64_t OfMap(capnp::AnyStruct::Reader in, capnp::StructSchema schema) {
   return sum;
 }
 
-uint64_t OfStruct(capnp::AnyStruct::Reader in, MaybeSchema schema) {
-  const ValueForm form = schema ? FormOf(*schema) : ValueForm::kPlain;
-  if (form == ValueForm::kMap || form == ValueForm::kSet) return OfMap(in, *schema);
-  return OfBytes(in.getDataSection()) + OfPointers(in, schema);
+bool IsMap(capnp::Type type) {
+  const ValueForm form = FormOf(type);
+  return form == ValueForm::kMap || form == ValueForm::kSet;
+}
+
+uint64_t OfStruct(capnp::AnyStruct::Reader in, capnp::Type type) {
+  if (IsMap(type)) return OfMap(in, type.asStruct());
+  return OfBytes(in.getDataSection()) + OfPointers(in, type);
 }
 
 // A list of values may become a list of structs whose first field is that value. So each element
@@ -149,17 +182,16 @@ uint64_t OfStruct(capnp::AnyStruct::Reader in, MaybeSchema schema) {
 uint64_t OfList(capnp::AnyList::Reader list, capnp::Type element) {
   if (list.getElementSize() <= capnp::ElementSize::BYTE)
     return OfSized(list.size(), list.getRawBytes());
-  const MaybeSchema schema = element.isStruct() ? MaybeSchema(element.asStruct()) : std::nullopt;
-  const ValueForm form = schema ? FormOf(*schema) : ValueForm::kPlain;
+  const bool has_maps = IsMap(element);
   std::vector<kj::byte> first_bytes;
   uint64_t sum = 0;
   for (const auto one : list.as<capnp::List<capnp::AnyStruct>>()) {
     const Bytes data = one.getDataSection();
     uint64_t rest = data.size() > 1 ? OfBytes(data.slice(1, data.size())) : 0;
-    if (form == ValueForm::kMap || form == ValueForm::kSet) {
-      rest += OfMap(one, *schema);
-    } else if (schema || element.isAnyPointer()) {
-      rest += OfPointers(one, schema);
+    if (has_maps) {
+      rest += OfMap(one, element.asStruct());
+    } else if (element.isStruct() || IsUntyped(element)) {
+      rest += OfPointers(one, element);
     } else {
       rest += Term(Part::kPointer, 0, OfPointer(PointerOf(one, 0), element));
     }
@@ -177,23 +209,14 @@ uint64_t OfPointer(capnp::AnyPointer::Reader pointer, capnp::Type type) {
     case capnp::PointerType::CAPABILITY:
       return OfRef(pointer);
     case capnp::PointerType::STRUCT:
-      return OfStruct(pointer.getAs<capnp::AnyStruct>(),
-                      type.isStruct() ? MaybeSchema(type.asStruct()) : std::nullopt);
+      return OfStruct(pointer.getAs<capnp::AnyStruct>(), type);
     case capnp::PointerType::LIST:
       break;
   }
-  if (type.isText() && LooksLikeEmptyText(pointer)) return 0;
+  if ((type.isText() || type.isVoid()) && LooksLikeEmptyText(pointer)) return 0;
   return OfList(pointer.getAs<capnp::AnyList>(),
-                type.isList() ? type.asList().getElementType() : AnyType());
+                type.isList() ? type.asList().getElementType() : type);
 }
-
-// A message gives its refs only to a reader with an origin. Nobody calls through this one.
-class IdleOrigin final : public CallOrigin {
-  kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
-                            const SendOptions&) override {
-    return Failed("this ref is only compared");
-  }
-};
 
 }  // namespace
 }  // namespace fingerprint
@@ -201,7 +224,8 @@ class IdleOrigin final : public CallOrigin {
 uint64_t FingerprintOf(uint64_t interface_id, uint16_t method_id, capnp::AnyStruct::Reader params,
                        std::optional<capnp::StructSchema> schema) {
   using namespace fingerprint;
-  const uint64_t values = OfBytes(params.getDataSection()) + OfPointers(params, schema);
+  const uint64_t values = OfBytes(params.getDataSection()) +
+                          OfPointers(params, schema ? capnp::Type(*schema) : AnyType());
   return Scramble(values + Term(Part::kCall, interface_id, uint64_t{method_id} + 1));
 }
 

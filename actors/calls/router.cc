@@ -92,7 +92,8 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   if (!refusal_.empty()) return Failed(refusal_);
   if (auto why = WhyNotCallable(header, params, map().get())) return *std::move(why);
   if (auto why = WhyNoRoomFor(owner, header, params)) return *std::move(why);
-  if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(next_pooled_++);
+  if (IsPoolKey(header.actor.key) && NumberOfPoolKey(header.actor.key) != kToNewestSchema)
+    header.actor.key = PoolKey(next_pooled_++);
   // A call to an observer gets no id, because the observer's client could use the id to make calls
   // in this Router's name.
   if (auto* id = std::get_if<ClientCall>(&header.id);

@@ -4,9 +4,11 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
+#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
 
@@ -90,9 +92,11 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   std::optional<ChannelLog> log_;
   std::optional<ClientCalls> calls_;
   std::vector<kj::Own<InboundCall>> open_;
+  ClusterState map_;
 
  private:
   bool serves() const override { return true; }
+  const ClusterState& map() const override { return map_; }
   std::string Describe(const InboundCall&) const override { return "the call"; }
   absl::Time Now() const override { return now_; }
   absl::Time WallNow() const override { return now_; }
@@ -159,6 +163,16 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
   EXPECT_EQ(SendKey(1, "bob"), "ran");
   Pass(absl::Minutes(3));
   EXPECT_EQ(SendKey(1), "ran");
+}
+
+TEST_F(ClientCallsTest, AKeyOfFormatLevelOneIsRecognizedAfterTheLevelHasRisen) {
+  map_.format_level = 1;
+  EXPECT_EQ(SendKey(1), "ran");
+  FailOver();
+  EXPECT_EQ(stored_.at(0)->note<StoredNote>().lane_or_checksum, ArgumentHash(0, 0, EmptyResults()));
+  map_.format_level = 2;
+  EXPECT_EQ(SendKey(1), "stored");
+  EXPECT_THAT(SendKey(1, "ann", 5), ::testing::HasSubstr("RetryMismatch"));
 }
 
 TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {

@@ -28,6 +28,15 @@ target_include_directories(whole_bank_test
 troupe_test(whole_endings_test SOURCES endings/slips_test.cc endings/table_test.cc
   DEPENDS troupe::sim troupe::all)
 troupe_schema(whole_endings_test endings/endings.capnp)
+troupe_test(whole_versions_test SOURCES endings/versions_test.cc DEPENDS troupe::sim troupe::all)
+troupe_schema(whole_versions_test endings/versions.capnp)
+foreach(schema older newer)
+  troupe_test_node(troupe-test-wallets-${schema} SOURCES versions/wallets.cc DEPENDS troupe::all)
+  troupe_schema(troupe-test-wallets-${schema} versions/${schema}/wallets.capnp)
+endforeach()
+target_compile_definitions(troupe-test-wallets-newer PRIVATE NEWER)
+troupe_script_test(whole_versions_json_test versions/json_test.sh
+  troupe-test-wallets-older troupe-test-wallets-newer)
 file(GLOB sources CONFIGURE_DEPENDS hostile/*_test.cc)
 troupe_test(whole_hostile_test SOURCES ${sources}
   DEPENDS troupe::sim troupe::compute troupe_test_actors transactions_test_actors

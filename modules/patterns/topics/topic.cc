@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "capnp/schema.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/ref.h"
@@ -13,8 +14,9 @@
 namespace troupe {
 namespace {
 
-schema::Topic::Client TopicAt(kj::Own<CallOrigin> origin, const ActorId& topic) {
-  return ReferTo(kj::mv(origin), topic, {}).castAs<schema::Topic>();
+schema::Topic::Client TopicAt(kj::Own<CallOrigin> origin, const ActorId& topic,
+                              const SendOptions& options = {}) {
+  return ReferTo(kj::mv(origin), topic, options).castAs<schema::Topic>();
 }
 
 }  // namespace
@@ -73,7 +75,8 @@ Task<uint64_t> AnyTopic::Publish(Recorder& recorder) const {
     KeptState& kept = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()")).kept;
     if (kept.open()) kept.CheckCongestion(id_, kTopicPublish);
   }
-  auto sent = PublishRequest(TopicAt(Share(origin_), id_), recorder.messages).send();
+  const SendOptions options{.params_schema = &capnp::Schema::from<schema::Topic::PublishParams>};
+  auto sent = PublishRequest(TopicAt(Share(origin_), id_, options), recorder.messages).send();
   return sent.then([](auto&& results) { return results.getFirst(); });
 }
 

@@ -54,7 +54,9 @@ interface Account extends(Bookings) $Troupe.actor(state = "AccountState") {
   send @1 (payment :Payment) -> () $Troupe.throws(["Refused"]);  # Debits, and tells the payee.
   show @2 () -> (bookings :List(Booking)) $Troupe.readOnly;
   revoke @3 (payment :Text) -> () $Troupe.throws(["Refused"]);  # Undoes what it has of a payment.
+  adjust @4 (payment :Text, cents :Int64, dryRun :Bool) -> ();  # The first release lacks dryRun.
 }
+struct FirstAdjustParams { payment @0 :Text; cents @1 :Int64; }
 struct AccountState { bookings @0 :List(Booking); }
 struct Booking {
   payment @0 :Text;

@@ -15,6 +15,7 @@
 namespace troupe::life {
 namespace {
 
+constexpr char kDryRun[] = "dry run";
 constexpr int kSeasons = 2;
 constexpr int kPaymentsOfSeason = 120;
 constexpr absl::Duration kBetweenPayments = absl::Milliseconds(100);
@@ -26,8 +27,9 @@ constexpr absl::Duration kShownWithin = absl::Minutes(2);
 // A reminder that has failed for the time above may pause for about as long.
 constexpr absl::Duration kRepairedWithin = absl::Minutes(6);
 
-const Registry& WithService(Registry& registry, Outside& outside) {
-  HostService(registry, outside);
+const Registry& WithService(Registry& registry, Outside& outside,
+                            Release release = Release::kFirst) {
+  HostService(registry, outside, release);
   return registry;
 }
 
@@ -36,7 +38,9 @@ class Life {
   explicit Life(uint64_t seed)
       : random_(seed),
         cluster_({.seed = seed, .config = {.shards = 6}, .on_disk = true},
-                 WithService(registry_, outside_)) {}
+                 WithService(registry_, outside_)) {
+    WithService(second_release_, outside_, Release::kSecond);
+  }
 
   // Returns what has gone wrong, or an empty text.
   std::string Live() {
@@ -53,6 +57,11 @@ class Life {
       wrong = Audit(Phase::kRepairing);
       if (!wrong.empty()) return wrong;
     }
+    for (uint64_t number = 0; number < kAccounts; ++number) {
+      for (const auto& booking : cluster_.Await(client_.Get<Account>(AccountKey(number)).Show())) {
+        if (booking.payment == kDryRun) return "a dry run was booked on " + AccountKey(number);
+      }
+    }
     return "";
   }
 
@@ -64,6 +73,7 @@ class Life {
     outside_.ChangeTroubles();
     for (int i = 0; i < kPaymentsOfSeason; ++i) {
       customers_.BeginPayment();
+      if (random_.Chance(0.1)) BeginDryRun();
       if (random_.Chance(0.06)) outside_.ChangeTroubles();
       if (random_.Chance(0.04)) operator_.BeginHastyRepair();
       if (random_.Chance(0.15) && !is_struck_ && cluster_.stable()) Strike();
@@ -71,11 +81,20 @@ class Life {
     }
   }
 
-  // Only one node is away at a time, so no data may be lost.
+  // It may fail, but must never be booked.
+  void BeginDryRun() {
+    const auto account = tester_.Get<Account>(AccountKey(random_.Below(kAccounts)));
+    dry_runs_.push_back(
+        account.Adjust(kDryRun, 1, true).AsPromise().eagerlyEvaluate([](kj::Exception&&) {}));
+  }
+
+  // Only one node is away at a time, so no data may be lost. A killed node returns with either
+  // release, so the cluster is updated, mixed and rolled back by chance.
   void Strike() {
     const std::string node = cluster_.names()[random_.Below(cluster_.names().size())];
     const bool kills = random_.Chance(0.6);
     kills ? cluster_.Kill(node, SimDiskAfter::kKeep) : cluster_.Isolate(node);
+    if (kills) cluster_.SetProgram(node, random_.Chance(0.5) ? registry_ : second_release_);
     is_struck_ = true;
     cluster_.world().After(absl::Milliseconds(random_.Below(2000)), [this, node, kills] {
       kills ? cluster_.Restart(node) : cluster_.Heal();
@@ -116,11 +135,13 @@ class Life {
   Random random_;
   Outside outside_{random_.Fork("outside")};
   Ledger ledger_;
-  Registry registry_;
+  Registry registry_, second_release_;
   sim::Cluster cluster_;
   Client& client_ = cluster_.AddClient("customers");
   Operator operator_{cluster_, ledger_, outside_, random_.Fork("operator")};
   Customers customers_{client_, ledger_, outside_, random_.Fork("customers")};
+  Client& tester_ = cluster_.AddClient("tester");
+  std::vector<kj::Promise<void>> dry_runs_;
   bool is_struck_ = false;
 };
 

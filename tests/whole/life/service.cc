@@ -3,10 +3,12 @@
 #include <stdexcept>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/worker/worker_extension.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/membership/map/outline.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
@@ -24,6 +26,14 @@ WebRequest RequestFor(const char* url, const Payment::Value& payment) {
 }
 
 class AccountActor final : public Account::Actor {
+ public:
+  explicit AccountActor(Release release) : release_(release) {}
+
+ private:
+  Task<void> Adjust(std::string payment, int64_t cents, bool dry_run) override {
+    if (release_ == Release::kFirst || !dry_run) state_.bookings.push_back({payment, cents});
+    co_return;
+  }
   Task<void> Book(std::string payment, int64_t cents) override { co_return Add(payment, cents); }
   Task<void> Open() override {
     auto subscribed = GetTopic<Bookings>(context(), context().key()).Subscribe(Self());
@@ -48,7 +58,20 @@ class AccountActor final : public Account::Actor {
     if (outside.Refuses(context().key(), payment)) throw Refused::Error({.payment = payment});
     outside.MeetBug(Site::kAccount, payment);
   }
+
+  const Release release_;
 };
+
+// One executable cannot have two schemas with the same ids, so this edits what troupe knows of it.
+void RemoveDryRun(ActorType& account) {
+  const auto adjust = account.interface.getMethodByName("adjust");
+  account.methods.at({account.id, adjust.getOrdinal()}).params =
+      std::make_shared<const KnownFields>(capnp::Schema::from<FirstAdjustParams>());
+  OutlineParts outline = OutlineParts::Parse(account.outline);
+  for (OutlineParts::Declaration& declaration : outline.declarations)
+    std::erase_if(declaration.items, [](const auto& item) { return item.second.name == "dryRun"; });
+  account.outline = outline.ToText();
+}
 
 class ClerkActor final : public Clerk::Actor, public WithReminders, public WithWatches {
   Task<bool> Pay(Payment::Value payment) override {
@@ -285,13 +308,15 @@ bool MayThrowAfterEffect(Way way) {
   return way == Way::AWAITED || way == Way::REQUEST || way == Way::SLIP_OTHER_REPLAY;
 }
 
-void HostService(Registry& registry, Outside& outside) {
+void HostService(Registry& registry, Outside& outside, Release release) {
   registry.Provide(std::ref(outside));
   registry.With<Queries>();
   registry.With<Workflows>();
   registry.With<FakeProvider>(&outside);
   registry.Host<Topic>();
-  registry.Host<AccountActor>();
+  registry.Host<AccountActor>([release] { return std::make_unique<AccountActor>(release); });
+  if (release == Release::kFirst)
+    RemoveDryRun(const_cast<ActorType&>(*registry.Find(capnp::typeId<Account>())));
   registry.Host<ClerkActor>({.expire_after = kExpiry});
   registry.Host<OrderActor>({.expire_after = kExpiry});
 }

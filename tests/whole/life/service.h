@@ -21,7 +21,9 @@ bool PaysTheProvider(Way way);
 bool MayThrowAfterEffect(Way way);
 inline std::string KeyOfChild(const std::string& payment) { return payment + "-child"; }
 
+enum class Release : uint8_t { kFirst, kSecond };
+
 // `outside` must outlive the nodes.
-void HostService(Registry& registry, Outside& outside);
+void HostService(Registry& registry, Outside& outside, Release release);
 
 }  // namespace troupe::life
