@@ -1,5 +1,10 @@
 #include "troupe/fetch/curl_loop.h"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <climits>
+
 #include "kj/debug.h"
 
 namespace troupe {
@@ -19,6 +24,8 @@ class CurlLoop::Running {
   Running(kj::PromiseFulfiller<CURLcode>& ended, CurlLoop& loop, CURL* easy)
       : loop_(loop), easy_(easy) {
     curl_easy_setopt(easy, CURLOPT_PRIVATE, &ended);
+    curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, &OnClose);
+    curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, &loop);
     const CURLMcode added = curl_multi_add_handle(loop.multi_.get(), easy);
     KJ_REQUIRE(added == CURLM_OK, "libcurl takes no transfer", curl_multi_strerror(added));
     // This limit also counts the connections that are in use.
@@ -55,6 +62,7 @@ kj::Promise<CURLcode> CurlLoop::Run(CURL* easy) {
 
 int CurlLoop::OnSocketWanted(CURL*, curl_socket_t socket, int what, void* self, void*) {
   auto& loop = *static_cast<CurlLoop*>(self);
+  loop.idle_.erase(socket);
   if (what == CURL_POLL_REMOVE) {
     loop.watches_.erase(socket);
     return 0;
@@ -77,7 +85,28 @@ int CurlLoop::OnTimeWanted(CURLM*, long milliseconds, void* self) {
   return 0;
 }
 
+int CurlLoop::OnClose(void* self, curl_socket_t socket) {
+  auto& loop = *static_cast<CurlLoop*>(self);
+  loop.idle_.erase(socket);
+  loop.watches_.erase(socket);
+  return ::close(socket);
+}
+
+// libcurl 7 takes what a service sends on an idle connection for the answer to the next request. So
+// OnSocket() ends such a connection, which libcurl then notices.
+void CurlLoop::WatchIdle(CURL* ended) {
+  curl_socket_t socket = CURL_SOCKET_BAD;
+  curl_easy_getinfo(ended, CURLINFO_ACTIVESOCKET, &socket);
+  if (socket == CURL_SOCKET_BAD || watches_.contains(socket) || idle_.contains(socket)) return;
+  (idle_[socket] = host_.network().Watch(socket, *this))->Want({.readable = true});
+}
+
 void CurlLoop::OnSocket(int socket, SocketEvents events) {
+  if (idle_.erase(socket) > 0) {
+    ::shutdown(socket, SHUT_RDWR);
+    (void)::recv(socket, nullptr, INT_MAX, MSG_TRUNC | MSG_DONTWAIT);  // Discards the bytes.
+    return;
+  }
   Act(socket, (events.readable ? CURL_CSELECT_IN : 0) | (events.writable ? CURL_CSELECT_OUT : 0));
 }
 
@@ -99,6 +128,7 @@ void CurlLoop::Act(curl_socket_t socket, int events) {
   int count = 0;
   curl_multi_socket_action(multi_.get(), socket, events, &count);
   while (const CURLMsg* const ended = curl_multi_info_read(multi_.get(), &count)) {
+    WatchIdle(ended->easy_handle);
     void* waiter = nullptr;
     curl_easy_getinfo(ended->easy_handle, CURLINFO_PRIVATE, &waiter);
     static_cast<kj::PromiseFulfiller<CURLcode>*>(waiter)->fulfill(CURLcode{ended->data.result});

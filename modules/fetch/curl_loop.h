@@ -31,6 +31,8 @@ class CurlLoop final : private SocketWatch::Observer {
 
   static int OnSocketWanted(CURL*, curl_socket_t socket, int what, void* self, void*);
   static int OnTimeWanted(CURLM*, long milliseconds, void* self);
+  static int OnClose(void* self, curl_socket_t socket);
+  void WatchIdle(CURL* ended);
   void OnSocket(int socket, SocketEvents events) override;
   kj::Promise<void> KeepTime();
   void Act(curl_socket_t socket, int events);
@@ -39,10 +41,11 @@ class CurlLoop final : private SocketWatch::Observer {
   const size_t idle_max_;
   size_t running_ = 0;
   std::map<curl_socket_t, kj::Own<SocketWatch>> watches_;
+  std::map<curl_socket_t, kj::Own<SocketWatch>> idle_;
   std::optional<kj::TimePoint> due_;
   kj::Own<kj::PromiseFulfiller<void>> due_has_changed_;
   kj::Promise<void> keeping_time_;
-  // It comes last, because its end calls OnSocketWanted().
+  // It comes last, because its end calls OnSocketWanted() and OnClose().
   const std::unique_ptr<CURLM, decltype(&curl_multi_cleanup)> multi_;
 };
 

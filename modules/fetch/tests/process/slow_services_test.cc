@@ -146,6 +146,7 @@ TEST_F(SlowServicesTest, ADomainWhoseNamesAllHangDelaysNobody) {
 
 TEST_F(SlowServicesTest, ServicesThatDoNotConnectOrDoNotAnswerLeaveConnectionsToOthers) {
   const DeafPort never_answers(kSlowRequests), never_connects(0);
+  ErrorAfterAMoment("http://127.0.0.1:1");  // libcurl starts with descriptors of its own.
   const auto files_before = OpenFiles();
   EXPECT_THAT(ErrorAfterAMoment(never_connects.url()), HasSubstr("did not answer within"));
   EXPECT_THAT(ErrorAfterAMoment(never_connects.url()), HasSubstr("no connection was made in time"));
