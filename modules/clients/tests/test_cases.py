@@ -97,7 +97,7 @@ class Cases:
         self.assertEqual(self.call("Kinds.echo", values), values)
 
     def test_a_returned_ref_has_its_key(self):
-        self.faults("echo", [Fault(200, {"friend": r"Kinds/\xc3\xa9\\x41"})])
+        self.faults("echo", [Fault(200, {"friend": r"Kinds/é\x5cx41"})])
         self.assertEqual(self.call("Kinds.echo"), {"friend": {"$actor": ["Kinds", r"é\x41"]}})
 
     def test_calls_with_one_idempotency_key_count_once(self):

@@ -88,7 +88,7 @@ void WorkflowMetrics::AddStatus(StatusOfNode& status) const {
   std::string notice = status.frame.getNotice().cStr();
   absl::StrAppend(&notice, notice.empty() ? "" : ". ", count == kStuckCountedMax ? "at least " : "",
                   count, count == 1 ? " workflow is stuck: \"" : " workflows are stuck, such as \"",
-                  absl::Utf8SafeCEscape(id), "\" of ", absl::Utf8SafeCEscape(actor));
+                  absl::Utf8SafeCEscape(id), "\" of ", actor);
   status.frame.setNotice(notice.c_str());
 }
 
