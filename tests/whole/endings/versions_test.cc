@@ -67,7 +67,9 @@ class BrokerActor final : public Broker::Actor {
  private:
   static int64_t Sum(const auto& quote) { return quote.cents + (kIsNewer ? quote.fee : 0); }
   Task<int64_t> ByCall(std::string desk) override {
-    co_return Sum(co_await context().template Get<Desk>(desk).Quote());
+    const auto quote = co_await context().template Get<Desk>(desk).Quote();
+    co_await context().Sleep(absl::Seconds(1));
+    co_return Sum(quote);
   }
   Task<int64_t> ByReadInCall(std::string desk) override {
     co_return Sum(co_await context().template Get<Desk>(desk).Peek());
@@ -274,15 +276,19 @@ TEST_P(NewResult, InAMixedClusterIsReadOnTheNewerNode) {
   EXPECT_EQ(BooksOf(desk).runs, GetParam() == 1 || GetParam() == 2 ? 0u : 1u);
 }
 
-TEST_F(VersionsFixture, AResultWaitsOnlyWhileSomeNodeHasItsField) {
+TEST_F(VersionsFixture, ARecordedResultWaitsOnlyWhileSomeMemberHasItsField) {
   InstallCanary();
   const std::string desk = KeyOn<Desk>("a");
-  const Broker::Ref broker =
-      client_->Get<Broker>(KeyOn<Broker>("b"), {.deadline = absl::Minutes(1)});
-  auto sum = broker.ByCall(desk);
-  cluster_->Run(absl::Milliseconds(200));  // The desk has answered, but the broker has not moved.
+  const auto broker = client_->Get<Broker>(KeyOn<Broker>("a"), {.deadline = absl::Minutes(1)});
+  int64_t sum = 0;
+  Begin(broker.ByCall(desk).AsPromise().then([&sum](int64_t answer) { sum = answer; }));
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill("a", SimDiskAfter::kKeep);
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(outcome_, "open");
   Install("a", older_);
-  EXPECT_EQ(cluster_->Await(kj::mv(sum)), 100);
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(sum, 100);
   EXPECT_EQ(BooksOf(desk).runs, 1u);
 }
 
