@@ -36,8 +36,7 @@ namespace {
 
 // A supervisor does not restart a node after the exit code 2. So that is not for what may pass,
 // such as a file that is not mounted yet, or a certificate that a wrong clock takes for invalid.
-constexpr int kMayPass = 1;
-int ExitCodeOf(const absl::Status& status) { return absl::IsUnavailable(status) ? kMayPass : 2; }
+int ExitCodeOf(const absl::Status& status) { return absl::IsUnavailable(status) ? 1 : 2; }
 
 NodeDefaults DefaultsHere() {
   std::random_device random;
@@ -303,7 +302,7 @@ int Main::ReadSettingsAndRun() {
     auto read = ReadNodeCertificates(*node->certificates);
     if (!read.ok()) {
       return Refuse(absl::StrCat(std::string(read.status().message()), " (setting certs)"),
-                    kMayPass);
+                    ExitCodeOf(read.status()));
     }
     certificates = *std::move(read);
   }
@@ -360,7 +359,7 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
   if (certificates) {
     renewal.emplace(**machine, *settings.certificates, *certificates, &CheckNodeCertificates);
     if (const absl::Status kept = renewal->RememberRevocations(); !kept.ok())
-      return Refuse(absl::StrCat(kept.message(), " (setting certs)"), kMayPass);
+      return Refuse(absl::StrCat(kept.message(), " (setting certs)"), ExitCodeOf(kept));
   }
   return RunOn(**machine, settings, renewal ? &*renewal : nullptr);
 }

@@ -24,6 +24,14 @@ constexpr absl::Duration kOthersMayStop = absl::Milliseconds(300);
 // moves after the MarkDown.
 constexpr absl::Duration kVoteMoves = absl::Seconds(2);
 
+// Returns true if a new process of a member runs, and is not in the map yet.
+bool IsAnyoneJoining(const ClusterState& map, const Swim& swim) {
+  return std::ranges::any_of(map.nodes, [&swim](const NodeEntry& node) {
+    const auto member = swim.Find(node.name);
+    return member && member->id.nonce != node.nonce && member->state == MemberState::kAlive;
+  });
+}
+
 }  // namespace
 
 Leaving::Leaving(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
@@ -69,6 +77,14 @@ bool Leaving::HasLastReplica(Kept kept) const {
 
 // Asks the voters again and again, until they let this node leave.
 kj::Promise<void> Leaving::LeaveRegister(absl::Time patience) {
+  // If the last voters ended now, a node whose join they have just accepted could never leave.
+  const SharedMap map = maps_.map();
+  if (map != nullptr && map->IsAlive(self_.boot) && self_.Now() < patience && IsAlone() &&
+      !announcer_.cast_out() && IsAnyoneJoining(*map, gossip_.swim())) {
+    return self_.host.timer().afterDelay(KjWait(kTryLeaveAgain)).then([this, patience] {
+      return LeaveRegister(patience);
+    });
+  }
   if (MayEnd()) return kj::READY_NOW;
   const NodeEntry& entry = *maps_.map()->FindNode(self_.name());
   std::optional<Command> command;

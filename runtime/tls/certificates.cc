@@ -75,7 +75,10 @@ absl::Status CheckCertificates(const Certificates& certificates, const std::stri
   const auto context = ClusterContext(certificates, directory + "/");
   if (!context.ok()) return context.status();
   const X509List shown = CertificatesIn(certificates.certificate);
-  if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) return BadOwnCertificate(directory, why);
+  if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) {
+    // This may pass, because a machine's clock is often wrong just after its boot.
+    return absl::UnavailableError(BadOwnCertificate(directory, why).message());
+  }
   for (const auto& certificate : shown) {
     if ((*context)->revoked.contains(SerialOf(*certificate))) {
       return BadOwnCertificate(directory, "is revoked by ca.crl");

@@ -19,7 +19,7 @@ expect() {
 }
 
 for key in ann bob bob 'c d'; do troupe call "Greeter/$key" greet >/dev/null; done
-expect $'Greeter/ann\nGreeter/bob\nGreeter/c?x20d' ls greeter
+expect $'Greeter/ann\nGreeter/bob\nGreeter/c d' ls greeter
 expect 'Greeter/bob {"times":2}' ls Greeter --where 'times > 1' --state
 expect Greeter/bob ls Greeter --after Greeter/ann --limit 1
 expect '{"actor":"Greeter/ann","key":"ann","bytes":24}' ls Greeter/a --json
