@@ -173,15 +173,17 @@ bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other) {
 
 const NodeEntry* FindNodeWithNewestSchema(const ClusterState& state, uint64_t type) {
   const NodeEntry* best = nullptr;
-  bool differ = false;
   for (const NodeEntry& node : state.nodes) {
     const auto rank = SchemaRankAt(node, type);
     if (node.state != NodeState::kUp || !rank) continue;
-    const bool is_newer = best != nullptr && IsOlderRank(SchemaRankAt(*best, type), rank);
-    differ |= is_newer || (best != nullptr && IsOlderRank(rank, SchemaRankAt(*best, type)));
-    if (best == nullptr || is_newer) best = &node;
+    if (best == nullptr || IsOlderRank(SchemaRankAt(*best, type), rank)) best = &node;
   }
-  return differ ? best : nullptr;
+  // A node that drains still takes calls by JSON, and must not judge them by its older schema.
+  const auto is_older = [&](const NodeEntry& node) {
+    const auto rank = SchemaRankAt(node, type);
+    return node.alive() && rank && IsOlderRank(rank, SchemaRankAt(*best, type));
+  };
+  return best != nullptr && std::ranges::any_of(state.nodes, is_older) ? best : nullptr;
 }
 
 std::vector<uint64_t> OutdatedTypesOf(const ClusterState& state, std::string_view name) {

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "absl/strings/ascii.h"
+#include "troupe/actors/names/renamed.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -29,6 +32,12 @@ std::string SnakeCaseOf(std::string_view name) {
   return out;
 }
 
+bool IsSpellingOf(std::string_view sent, std::string_view name) {
+  const auto plain = [](char c) { return c == '-' ? '_' : absl::ascii_tolower(c); };
+  if (sent.size() <= name.size()) return std::ranges::equal(sent, name, {}, plain, plain);
+  return std::ranges::equal(sent, SnakeCaseOf(name), {}, plain, plain);
+}
+
 }  // namespace
 
 NameStyle StyleWithin(JsonAnnotations of_struct, NameStyle outer) {
@@ -40,14 +49,22 @@ NameStyle StyleWithin(JsonAnnotations of_struct, NameStyle outer) {
 
 std::string NameForService(std::string_view name, JsonAnnotations annotations, NameStyle style) {
   if (const auto given = GivenJsonName(annotations)) return std::string(*given);
+  // A new name in the schema changes nothing for the service.
+  const std::set<std::string> former = FormerNames(annotations);
+  if (former.size() > 1) {
+    Throw(Failed(std::string(name) +
+                 " was renamed more than once: say by $Troupe.jsonName what the service calls it"));
+  }
+  if (!former.empty()) name = *former.begin();
   return style == NameStyle::kSnakeCase ? SnakeCaseOf(name) : std::string(name);
 }
 
 bool IsNameOfService(std::string_view sent, std::string_view name, JsonAnnotations annotations) {
   if (const auto given = GivenJsonName(annotations)) return sent == *given;
-  const auto plain = [](char c) { return c == '-' ? '_' : absl::ascii_tolower(c); };
-  if (sent.size() <= name.size()) return std::ranges::equal(sent, name, {}, plain, plain);
-  return std::ranges::equal(sent, SnakeCaseOf(name), {}, plain, plain);
+  if (IsSpellingOf(sent, name)) return true;
+  return std::ranges::any_of(FormerNames(annotations), [sent](const std::string& former) {
+    return IsSpellingOf(sent, former);
+  });
 }
 
 }  // namespace troupe

@@ -119,6 +119,7 @@ TEST_P(MembershipSim, OnlyANodeCanCallTheMethodsForNodes) {
     Introduction ours;
     ours.role = role;
     ours.node = "stranger";
+    ours.known_level = UINT32_MAX;
     ours.nonce = host.RandomId();
     std::optional<Visit> visit;
     auto vote = [](Link& link) {

@@ -65,7 +65,7 @@ TEST_P(FailureTest, TheSuggestedCommandKeepsAKeyFromTheShell) {
   office_.fails_to_load.insert(key);
   std::string error;
   for (int i = 0; i < 7; ++i) error = FailToAdd(key);
-  EXPECT_THAT(error, HasSubstr(R"(`troupe resume 'Clerk/o'\''neil;$(id)\x5c'`)"));
+  EXPECT_THAT(error, HasSubstr(R"(`troupe resume 'Clerk/o'\''neil;$(id)\'`)"));
 }
 
 TEST_P(FailureTest, TooManyFailuresSuspendAndSaySo) {

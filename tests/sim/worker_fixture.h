@@ -126,12 +126,13 @@ class WorkerTest : public ::testing::Test {
         .method_id = method,
         .id = ClientCall{{7, 7}, sequence},
         .sending = {{7, 7}, ++sendings_, sequence, ActorKeyHash(CounterId(key)), previous}};
-    worker_->Deliver(kj::heap<InboundCall>(
-        header, By(1), host_.clock().Now() + limit, [&outcome](CallOutcome&& got) {
-          outcome = got.results() != nullptr ? "results"
-                    : got.moved() != nullptr ? "moved"
-                                             : Words(*got.error());
-        }));
+    worker_->Deliver(
+        kj::heap<InboundCall>(header, By(method == kAdd ? 1 : 0), host_.clock().Now() + limit,
+                              [&outcome](CallOutcome&& got) {
+                                outcome = got.results() != nullptr ? "results"
+                                          : got.moved() != nullptr ? "moved"
+                                                                   : Words(*got.error());
+                              }));
   }
 
   struct Errors final : kj::TaskSet::ErrorHandler {

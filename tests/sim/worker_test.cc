@@ -36,7 +36,7 @@ TEST_F(WorkerTest, GoesOnWhenOneTickThrows) {
                     .method_id = kNever,
                     .id = ClientCall{{8, 8}, 1},
                     .sending = {{8, 8}, 1, 1}};
-  worker_->Deliver(kj::heap<InboundCall>(header, By(1), host_.clock().Now() + absl::Seconds(1),
+  worker_->Deliver(kj::heap<InboundCall>(header, By(0), host_.clock().Now() + absl::Seconds(1),
                                          [](CallOutcome&&) { Throw(Failed("told to throw")); }));
   // When the call's deadline passes, the worker calls the lambda above, which throws.
   world_.RunFor(absl::Seconds(2));
@@ -160,7 +160,8 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
                       .method_id = method,
                       .id = ClientCall{{7, 7}, number},
                       .sending = {{7, 7}, number, number, number}};
-    troupe::SendCall(link.stream(), number, header, absl::Seconds(20), By(number));
+    troupe::SendCall(link.stream(), number, header, absl::Seconds(20),
+                     By(method == kNever ? 0 : number));
   }
   std::string TypesThrough(kj::AsyncIoStream& stream) {
     capnp::TwoPartyClient client(stream);

@@ -8,6 +8,8 @@ struct Intent $Troupe.snakeCase {
   kind @3 :Text $Troupe.jsonName("@type");
   returnURL @4 :Troupe.Optional(Text);
 
+  remark @5 :Troupe.Optional(Text) $Troupe.renamed("shortNote");
+
   enum Stage {
     requiresAction @0;
     succeeded @1;

@@ -31,6 +31,11 @@ TEST(ServiceJson, ReadsOtherSpellingsAndSkipsWhatTheStructLacks) {
   EXPECT_EQ(intent.stage, Intent::Stage::SUCCEEDED);
 }
 
+TEST(ServiceJson, ARenamedFieldKeepsItsNameForTheService) {
+  EXPECT_THAT(ToJson(Intent::Value{.remark = "a"}), HasSubstr(R"("short_note":"a")"));
+  EXPECT_EQ(FromJson<Intent::Value>(R"({"short_note": "a"})").remark, "a");
+}
+
 TEST(ServiceJson, NamesTheFieldThatCannotArriveAsItIs) {
   EXPECT_THAT([] { FromJson<Intent::Value>(R"({"amount_received": 1.5})"); },
               ThrowsMessage<Error>(HasSubstr("field amountReceived: expected a whole number")));

@@ -20,7 +20,9 @@ class WorkflowRequestsTest : public WorkflowScene {
     Begin();
   }
   static Compensation RefundOfAnswer(Flow& flow) {
-    return flow.Later([](const WebAnswer& paid) { return Request("refund " + paid.body); });
+    return flow.Later([](const WebAnswer& paid) {
+      return WebRequest{.url = "https://pay.example/refunds", .body = "refund " + paid.body};
+    });
   }
 };
 
