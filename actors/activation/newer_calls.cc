@@ -8,8 +8,8 @@ namespace {
 
 std::string SeekProgramWith(ActorSelf& self, uint64_t type, const std::string& what,
                             const std::string& unknown) {
-  const std::string why = absl::StrCat(what, " have ", unknown, " that the program on node ",
-                                       self.worker.node(), " lacks");
+  std::string why = absl::StrCat(what, " have ", unknown, " that the program on node ",
+                                 self.worker.node(), " lacks");
   if (const auto held_back = self.worker.retry_warnings().Admit(self.Now())) {
     self.host.log().Warning("a call needs a newer program",
                             {{"actor", self.Name()}, {"why", why}, {"not_logged", *held_back}});

@@ -16,6 +16,7 @@
 #include "troupe/actors/registry.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
@@ -57,7 +58,7 @@ class OfflineRuns::Shard final : private Journals::Owner {
   const ClusterState& map() const override { return map_; }
   void MarkDirty() override {}
   void TickAt(absl::Time) override {}
-  Id128 PostTo(ShardId, Letter, absl::Time) override { KJ_FAIL_REQUIRE("a check has made a call"); }
+  Id128 PostTo(ShardId, Letter, absl::Time) override { Throw(Failed("a check has made a call")); }
   std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
                          uint16_t method_id) const override {
     const ActorType* const type = actor.registry().Find(callee.type);

@@ -160,7 +160,7 @@ std::string CurlTransfer::Describe(CURLcode code) const {
   // The details of this one would quote the proxy's URL with its password.
   const bool has_details = details_[0] != '\0' && code != CURLE_COULDNT_RESOLVE_PROXY &&
                            !absl::StrContains(details_, '@');
-  const std::string words = has_details ? details_ : curl_easy_strerror(code);
+  std::string words = has_details ? details_ : curl_easy_strerror(code);
   long error = 0;
   if (code == CURLE_COULDNT_CONNECT) curl_easy_getinfo(easy(), CURLINFO_OS_ERRNO, &error);
   if (error == 0) return words;

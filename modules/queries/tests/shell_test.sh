@@ -27,7 +27,8 @@ expect 3 count Greeter
 expect '*expected one of the fields times, got "x"?exit 1' count Greeter --where x=1
 expect '*actors: expected ls TYPE*exit 2' list Greeter
 
-expect '' rm $(troupe actors ls Greeter --where 'times = 1')
+mapfile -t once < <(troupe actors ls Greeter --where 'times = 1')
+expect '' rm "${once[@]}"
 expect Greeter/bob ls Greeter
 expect '*Greeter/ann had no state?exit 1' rm Greeter/ann Greeter/bob
 expect "*actors rm: expected TYPE/KEY and no --where*exit 2" rm Greeter

@@ -128,6 +128,7 @@ int ListMarkers(Connection& connection, const CallCommand& command) {
 
 void SwitchMarker(Connection& connection, const CallCommand& command, MarkerTable::Switch to) {
   const ClientAccess access(connection.client);
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the client replaces its map.
   const SharedMap map = access.map();
   const std::string key = MarkerTable::KeyOfMemo(TypeOfMarkers(command.words[1], *map));
   const std::string& name = command.words[2];

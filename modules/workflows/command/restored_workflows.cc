@@ -27,7 +27,7 @@ void CountOpenSteps(const workflows::Histories& histories, const std::string& id
     out.open_requests += is_open && step.kind == Step::Kind::EFFECT;
     if (step.kind == Step::Kind::NOTE) {
       const auto kind = workflows::UndoOfNote(step).kind;
-      using enum decltype(kind);
+      using enum workflows::Undo::Kind;
       if (kind == kRequest || kind == kRequestOfAnswer) noted.insert(number);
     }
     if (step.kind == Step::Kind::WITHDRAW) noted.erase(step.link);

@@ -75,6 +75,7 @@ bool MarkerTable::Has(uint64_t build, std::string_view marker) const {
 
 std::vector<std::string> MarkerTable::Names() const {
   std::vector<std::string> names;
+  names.reserve(entries_.size());
   for (const auto& [name, entry] : entries_) names.push_back(name);
   return names;
 }

@@ -33,7 +33,9 @@ class ChangedStepTest : public WorkflowFixture {
 
   // Begins a workflow with the first code, and returns its status after a replay with the second.
   std::string StatusAfterUpdate(Code before, Code after) {
-    script_ = [this](Flow& flow, Agency::Ref partner) { return ThenWait(code_, flow, partner); };
+    script_ = [this](Flow& flow, Agency::Ref partner) {
+      return ThenWait(code_, flow, std::move(partner));
+    };
     if (updates_ == 0) Begin();
     const std::string id = absl::StrCat(++updates_);
     code_ = std::move(before);
@@ -44,7 +46,7 @@ class ChangedStepTest : public WorkflowFixture {
   }
   template <typename T>
   static Code Returns(T value) {
-    return [value](Flow& flow, Agency::Ref) -> Task<void> {
+    return [value](Flow& flow, const Agency::Ref&) -> Task<void> {
       flow.Step("quote", [value] { return value; });
       return kj::READY_NOW;
     };
@@ -70,12 +72,12 @@ TEST_P(ChangedStepTest, ANumberMayGetAnotherTypeOnlyIfItFits) {
 TEST_P(ChangedStepTest, TheErrorNamesThePartThatDiffers) {
   EXPECT_THAT(StatusAfterUpdate(Returns(900), Returns(9.0)),
               HasSubstr("was step \"quote\", and is now that with another type of result"));
-  const auto notes = [](std::string text) -> Code {
+  const auto notes = [](const std::string& text) -> Code {
     return [text](Flow&, Agency::Ref partner) -> Task<void> { co_await partner.Note(text); };
   };
   EXPECT_THAT(StatusAfterUpdate(notes("a"), notes("b")), HasSubstr("that with other arguments;"));
   const auto undoes = [](auto value) -> Code {
-    return [value](Flow& flow, Agency::Ref) -> Task<void> {
+    return [value](Flow& flow, const Agency::Ref&) -> Task<void> {
       flow.OnFailure(flow.Later(
           "undo", [](AgencyActor&, decltype(value)) {}, value));
       return kj::READY_NOW;

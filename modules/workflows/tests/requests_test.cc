@@ -75,6 +75,7 @@ TEST_F(WorkflowRequestsTest, TheQueueUsesUpNoTimeAndAFailoverLosesNobodyInIt) {
 TEST_F(WorkflowRequestsTest, APartnerGetsNoMoreRequestsInASecondThanItAllows) {
   script_ = [](Flow& flow, Agency::Ref) -> Task<void> {
     std::vector<Task<WebAnswer>> sent;
+    sent.reserve(50);
     for (int i = 0; i < 50; ++i) sent.push_back(Fetch(flow, Request("mail")));
     for (auto& one : sent) co_await one;
   };

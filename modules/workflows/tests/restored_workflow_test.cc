@@ -14,7 +14,7 @@ class RestoredWorkflowTest : public WorkflowFixture {
 
   // Leaves a backup in which workflow 1 has paid, and refunds unless it is approved within an hour.
   RestoredWorkflowTest() {
-    script_ = [this](Flow& flow, Agency::Ref) { return PayAndWait(flow); };
+    script_ = [this](Flow& flow, const Agency::Ref&) { return PayAndWait(flow); };
     Begin();
     Book();
     cluster_->Await(At().Note("kept"));
