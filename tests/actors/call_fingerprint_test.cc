@@ -62,17 +62,19 @@ class ParsedParams {
   capnp::StructSchema schema_;
 };
 
+template <typename Type>
+struct MadeField {
+  Type type;
+  bool has_default = false;  // The default is then the value with the number 1.
+  bool is_grouped = false;
+};
+
 struct MadeType {
   enum Kind { kBool, kByte, kLong, kEnum, kText, kData, kList, kMap, kStruct } kind = kBool;
-  struct Field;
+  using Field = MadeField<MadeType>;
   std::vector<Field> inner = {};  // The fields of a struct, or the element of a list or map.
   int id = 0;                     // Of a struct.
   bool is_union = false;
-};
-struct MadeType::Field {
-  MadeType type;
-  bool has_default = false;  // The default is then the value with the number 1.
-  bool is_grouped = false;
 };
 
 // Scalars are numbered, and the number 0 is the empty or zero value. Others have parts.
@@ -191,7 +193,7 @@ class Maker {
                        field.has_default ? " = " + Scalar(field.type.kind, 1) : "", "; ");
       fields += field.is_grouped ? absl::StrCat("g", i, " :group { ", one, "} ") : one;
     }
-    const std::string name = absl::StrCat("S", prefix, type.id);
+    std::string name = absl::StrCat("S", prefix, type.id);
     absl::StrAppend(&out, "struct ", name, " { ",
                     type.is_union ? "union { " + fields + "}" : fields, " }\n");
     return name;
