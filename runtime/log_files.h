@@ -30,8 +30,12 @@ class LogFiles {
   // A write at offset 0 creates or truncates the file. Only such a write may use the space that is
   // reserved for when the disk is full. After an error, the file may have a part of `bytes`.
   virtual absl::Status Write(uint64_t file, uint64_t offset, std::string_view bytes) = 0;
-  // Makes the file, with all that was written to it, survive a loss of power.
+  // Makes the file, with all that was written to it, survive a loss of power. That excludes the
+  // bytes of a flush that has failed, also in another process: Linux keeps them in its cache, where
+  // Read() finds them, but never writes them again.
   virtual absl::Status Flush(uint64_t file) = 0;
+  // Makes the next Read() of a flushed file return what is on the disk.
+  virtual absl::Status DropCache(uint64_t file) = 0;
   // Removes the files below `first`. They do not come back after a loss of power.
   virtual absl::Status RemoveBefore(uint64_t first) = 0;
 };

@@ -192,6 +192,9 @@ absl::StatusOr<kj::Own<FileDataDirectory>> FileDataDirectory::Open(std::string p
   // out.
   if (::ftruncate(lock, 0) == 0) WriteAll(lock, std::as_bytes(std::span(pid)));
   files->RemoveTemporaries();
+  // A killed process may have renamed a record without flushing the name. This one builds on it.
+  if (::fsync(files->directory.get()) != 0)
+    return FileFailure(absl::StrCat("flush data directory ", path), errno);
   return kj::heap<FileDataDirectory>(kj::Badge<FileDataDirectory>(), std::move(files), port);
 }
 

@@ -67,6 +67,32 @@ TEST_P(LogTest, ACallIsAnsweredOnlyWhenEachLogHasFlushedIt) {
   }
 }
 
+// Linux keeps the bytes of a failed flush in its cache, where the next process can read them.
+TEST_P(LogTest, AFailedFlushPlantsNoDamageForTheNextLossOfPower) {
+  StartOnDisk({"a"});
+  AddToAll(1);
+  const auto is_written = [&] {
+    return DiskOf("a").log().files().rbegin()->second.bytes.find("doomed") != std::string::npos;
+  };
+  DiskOf("a").slow_by = absl::Milliseconds(50);
+  DiskOf("a").Set(SimDiskFault::kSlow);
+  {
+    const auto call = client_->Get<Counter>("doomed").addRequest().send();
+    for (int i = 0; i < 1000 && !is_written(); ++i) cluster_->Run(absl::Milliseconds(1));
+    ASSERT_TRUE(is_written() && !IsFlushed("a", "doomed"));
+    DiskOf("a").Set(SimDiskFault::kFail);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->WhyEnded("a").empty(); }));
+  }
+  ASSERT_FALSE(DiskOf("a").log().files().rbegin()->second.only_cached.empty());
+  DiskOf("a").Clear(SimDiskFault::kFail);
+  DiskOf("a").Clear(SimDiskFault::kSlow);
+  RestartAll();
+  AddToAll(2);
+  PowerOffAll();
+  RestartAll();
+  AddToAll(3);
+}
+
 TEST_P(LogTest, CallsToManyShardsShareAFlush) {
   StartOnDisk();
   AddToAll(1);

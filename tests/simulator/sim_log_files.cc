@@ -43,16 +43,32 @@ class SimLogFolder::Access final : public LogFiles {
     file.bytes.resize(std::max<size_t>(file.bytes.size(), offset + bytes.size()));
     file.bytes.replace(offset, bytes.size(), bytes);
     file.flushed = std::min<size_t>(file.flushed, offset);
+    file.only_cached.erase(file.only_cached.lower_bound(offset),
+                           file.only_cached.lower_bound(offset + bytes.size()));
     is_dirty_ = whole;
     if (whole) return absl::OkStatus();
     return Fails() ? Failure() : absl::ResourceExhaustedError("no space left on device");
   }
   absl::Status Flush(uint64_t number) override {
-    if (Fails()) return Failure();
+    if (process_.dead()) return Failure();
     File& file = files_.at(number);
-    file.flushed = file.bytes.size();
+    const size_t first = std::exchange(file.flushed, file.bytes.size());
     is_dirty_ = false;
-    ++folder_.flushes_;
+    if (!Fails()) {
+      ++folder_.flushes_;
+      return absl::OkStatus();
+    }
+    if (first >= file.bytes.size()) return Failure();
+    // The disk may have taken some of the bytes before it failed.
+    for (size_t at = first + folder_.random_.Below(file.bytes.size() - first);
+         at < file.bytes.size(); ++at) {
+      file.only_cached.insert(at);
+    }
+    return Failure();
+  }
+  absl::Status DropCache(uint64_t number) override {
+    if (Fails()) return Failure();
+    files_.at(number).DropCache();
     return absl::OkStatus();
   }
   absl::Status RemoveBefore(uint64_t first) override {
@@ -90,6 +106,12 @@ class SimLogFolder::Access final : public LogFiles {
   bool closed_ = false;
 };
 
+void SimLogFolder::File::DropCache() {
+  for (const size_t at : std::exchange(only_cached, {})) {
+    if (at < bytes.size()) bytes[at] = '\0';
+  }
+}
+
 std::unique_ptr<LogFiles> SimLogFolder::Open(internal::SimProcess& process) {
   return std::make_unique<Access>(*this, process);
 }
@@ -99,6 +121,7 @@ void SimLogFolder::LosePower() {
   std::erase_if(files_,
                 [&](auto& file) { return file.second.flushed == 0 && random_.Chance(0.5); });
   for (auto& [number, file] : files_) {
+    file.DropCache();
     const size_t flushed = std::min(file.flushed, file.bytes.size());
     const size_t unflushed = file.bytes.size() - flushed;
     const uint64_t luck = random_.Below(4);
@@ -111,7 +134,10 @@ void SimLogFolder::LosePower() {
 
 void SimLogFolder::CopyFrom(const SimLogFolder& other) {
   files_ = other.files_;
-  for (auto& [number, file] : files_) file.flushed = file.bytes.size();
+  for (auto& [number, file] : files_) {
+    file.flushed = file.bytes.size();
+    file.only_cached.clear();
+  }
 }
 
 }  // namespace troupe

@@ -2,11 +2,13 @@
 //
 // A job of LogFiles runs in one event, after a random time. A loss of power drops or garbles what
 // was not flushed. Set the faults on the SimDisk: kStall and kSlow hold up the jobs; with kFull a
-// write stores only a part; with kFail nothing can be read or changed.
+// write stores only a part; with kFail nothing can be read or changed. As on Linux, the bytes of a
+// failed flush can still be read, but no later flush writes them, unless they are written again.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "troupe/runtime/log_files.h"
@@ -23,7 +25,10 @@ class SimLogFolder {
  public:
   struct File {
     std::string bytes;
-    size_t flushed = 0;  // So many of the first bytes survive a loss of power.
+    size_t flushed = 0;                 // So many of the first bytes survive a loss of power.
+    std::set<size_t> only_cached = {};  // Except those at these offsets, whose flush has failed.
+
+    void DropCache();
   };
 
   SimLogFolder(SimDisk& disk, Random random) : disk_(disk), random_(random) {}

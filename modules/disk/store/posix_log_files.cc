@@ -162,6 +162,12 @@ absl::Status PosixLogFiles::Flush(uint64_t file) {
   return flushed.ok() ? FlushFolder(directory_) : flushed;
 }
 
+absl::Status PosixLogFiles::DropCache(uint64_t file) {
+  const OwnFd fd = OpenWaiting(PathOf(file), O_RDONLY);
+  const int error = fd ? ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED) : errno;
+  return error == 0 ? absl::OkStatus() : LogFailure("drop the cache of", PathOf(file), error);
+}
+
 absl::Status PosixLogFiles::RemoveBefore(uint64_t first) {
   const auto files = List();
   if (!files.ok() || files->empty() || files->front() >= first) return files.status();

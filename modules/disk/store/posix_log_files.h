@@ -24,6 +24,7 @@ class PosixLogFiles final : public LogFiles {
   absl::StatusOr<std::string> Read(uint64_t file) override;
   absl::Status Write(uint64_t file, uint64_t offset, std::string_view bytes) override;
   absl::Status Flush(uint64_t file) override;
+  absl::Status DropCache(uint64_t file) override;
   absl::Status RemoveBefore(uint64_t first) override;
 
  private:
