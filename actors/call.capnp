@@ -223,6 +223,11 @@ struct StatusFrame {
     trust @10 :UInt32;        # A fingerprint of the authorities and revocations in use.
     checksRights @11 :Bool;   # The node has an Authorizer, as by --permissions.
     steadyMs @12 :UInt64;     # For how long the process has been running without a pause.
+    diskReserve @13 :UInt64;  # The part of diskFree into which actors cannot grow.
+    diskIsLow @14 :Bool;      # The node's disk takes no more state.
+    memoryIsFull @15 :Bool;   # Actors with a replica on this node cannot grow.
+    isStranded @16 :Bool;     # No majority of the voters answers this node.
+    recentKills @17 :UInt32;  # How many processes of this node were killed in the last hour.
   }
 
   struct Event {

@@ -115,12 +115,14 @@ class Main {
   // ---- The start
 
   // Runs the node and returns the exit code: 0 after an orderly end, 1 if the node could not start
-  // or had to end, 2 if the settings are wrong. If it cannot start, standard error says why.
+  // or had to end, 2 if the settings are wrong. A supervisor should try again after 1, which
+  // includes files that cannot be read yet. If the node cannot start, standard error says why.
   int Run();
 
   // For a program that needs its flags before the node starts, or that embeds the node. Reads the
   // settings as Run() does, and returns an exit code if the program should end: 0 once it has
-  // answered --help, --version or --print-config, and 2 once it has reported a wrong setting.
+  // answered --help, --version or --print-config, 2 once it has reported a wrong setting, and 1 if
+  // the file of --config cannot be read.
   std::optional<int> ReadSettings();
   // Returns a provided object, such as that of ProvideFlags() after ReadSettings(). Throws if there
   // is none, or if a function has yet to make it.

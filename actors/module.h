@@ -57,7 +57,8 @@ class Module {
   // Adds the module's flags, before the command line is read.
   virtual void AddSettings(std::vector<SettingInfo>&, SettingSources&) const {}
   // Reads the module's settings, and may change what Main is about to start. An error ends the
-  // program with exit code 2, and should name the setting.
+  // program, and should name the setting. Return Unavailable for what may pass, such as a file that
+  // cannot be read. The exit code is then 1, after which supervisors try again, and otherwise 2.
   virtual absl::Status Configure(const Settings&, ProgramSetup&) { return absl::OkStatus(); }
 
   // ---- In each node

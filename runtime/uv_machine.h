@@ -24,6 +24,7 @@
 
 namespace troupe {
 
+class KillRecord;
 class MemoryGuard;
 class OwnFd;
 struct Security;
@@ -97,6 +98,8 @@ class UvMachine final : public Machine {
   std::unique_ptr<LogFiles> log_files_;        // Outlives pool_, too.
   std::string disk_path_;                      // Empty if the machine keeps nothing on disk.
   std::optional<CrashNote> last_crash_;
+  std::unique_ptr<KillRecord> kills_;  // Null unless the machine has a disk and reports crashes.
+  const absl::Time started_;
   WorkPool pool_;
   const std::shared_ptr<Security> security_;
   std::unique_ptr<UvThreads> threads_;

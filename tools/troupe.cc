@@ -315,8 +315,8 @@ std::string ExitCodesOf(const std::string& command) {
       calls ? "; 3 the cluster is overloaded or too slow, so try again later;\n4 no node can be "
               "reached; 5 there is no such type or method"
       : command == "status"
-          ? "; 3 something is badly wrong, as when actors cannot be called or many\n"
-            "calls fail. With --json, see `grade` instead"
+          ? "; 3 something is badly wrong, as when writes are refused, actors cannot be\n"
+            "called or many calls fail. With --json, see `grade` instead"
           : "",
       ".\n");
 }

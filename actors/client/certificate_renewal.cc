@@ -21,6 +21,7 @@ absl::Status CertificateRenewal::RememberRevocations() {
   if (machine_.data_directory() == nullptr) return absl::OkStatus();
   const auto stored = machine_.data_directory()->Read(kRevocationsFile);
   absl::Status checked = stored.status();
+  if (absl::IsUnavailable(checked)) return checked;
   Certificates before = current_;
   before.revoked.clear();
   if (stored.ok() && stored->has_value()) {

@@ -192,13 +192,13 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
   const char* why = blocked.empty() ? "this node is no member of a cluster yet"
                                     : "all workers of this node are blocked";
   auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
-  if (!host_.network().encrypts()) return text_.TurnAway(host_.timer(), kj::mv(whole), why);
+  if (!host_.network().encrypts()) return text_.TurnAway(node_, kj::mv(whole), why);
   auto opened = greeting.encrypted ? EncryptForAnyone(host_, kj::mv(whole))
                                    : kj::Promise<Encrypted>(Encrypted{kj::mv(whole), ""});
   kj::Timer& timer = host_.timer();
   return timer.timeoutAfter(ToKj(kHelloLimit), kj::mv(opened))
       .then([this, &timer, why](Encrypted&& connection) {
-        if (!connection.peer.empty()) return text_.TurnAway(timer, kj::mv(connection.stream), why);
+        if (!connection.peer.empty()) return text_.TurnAway(node_, kj::mv(connection.stream), why);
         return AnswerMonitor(timer, kj::mv(connection.stream),
                              [] { return kj::Promise<bool>(false); });
       });

@@ -27,9 +27,10 @@ inline constexpr size_t kNewConnectionsMax = 1024;
 class NodeListener {
  public:
   // All arguments outlive this object.
-  NodeListener(Machine& machine, NodeWorkers& workers, const Registry& registry,
+  NodeListener(NodeSelf& node, Machine& machine, NodeWorkers& workers, const Registry& registry,
                const NodeExtensions& extensions)
-      : machine_(machine),
+      : node_(node),
+        machine_(machine),
         host_(machine.control()),
         workers_(workers),
         text_(TextProtocolOf(registry)),
@@ -62,6 +63,7 @@ class NodeListener {
   kj::Promise<void> TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
                              const Membership& membership, const std::string& blocked);
 
+  NodeSelf& node_;
   Machine& machine_;
   Host& host_;
   NodeWorkers& workers_;

@@ -56,7 +56,9 @@ absl::StatusOr<GossipKeys> ReadGossipKeys(const std::string& path) {
   if (!file.ok()) return file.status();
   auto keys = GossipKeys::Parse(*file);
   if (keys.ok()) return keys;
-  return absl::InvalidArgumentError(absl::StrCat(path, " ", std::string(keys.status().message())));
+  const std::string why = absl::StrCat(path, " ", std::string(keys.status().message()));
+  // A file is empty while it is being copied.
+  return file->empty() ? absl::UnavailableError(why) : absl::InvalidArgumentError(why);
 }
 
 // Returns the message that says why the node cannot start, and which setting to change.
@@ -254,7 +256,9 @@ std::optional<int> Main::Read(Reading& out) {
     SettingSources sources{arguments_, Environment(), read_once};
     const auto table = ListSettings(sources, out.flags);
     out.settings = Settings::Read(table, sources);
-    if (!out.settings.ok()) return Refuse(std::string(out.settings.status().message()), 2);
+    if (!out.settings.ok())
+      return Refuse(std::string(out.settings.status().message()),
+                    ExitCodeOf(out.settings.status()));
     out.flags.Take(*out.settings);
   } catch (const Error& error) {
     return Refuse(error.what(), 2);

@@ -143,7 +143,10 @@ absl::StatusOr<Settings> Settings::Read(const std::vector<SettingInfo>& table,
   const Setting& config = settings.Find("config");
   if (config.value.empty()) return settings;
   auto text = sources.read_file(config.value);
-  if (!text.ok()) return BadSetting(config, std::string(text.status().message()));
+  if (!text.ok()) {
+    absl::Status bad = BadSetting(config, std::string(text.status().message()));
+    return absl::IsUnavailable(text.status()) ? absl::UnavailableError(bad.message()) : bad;
+  }
   auto entries = sources.parse_file(*text, config.value);
   if (!entries.ok()) return entries.status();
   if (auto taken = settings.TakeFile(*std::move(entries), config.value); !taken.ok()) return taken;

@@ -5,8 +5,8 @@
 // environment over the file, and the file over the default. Unknown settings and invalid values are
 // errors. The settings of a node are in node_settings.h.
 //
-// Errors: InvalidArgument. The error message names the setting and the place where it was set, and
-// says which value was expected and which was found.
+// Errors: InvalidArgument, or Unavailable if the file cannot be read. The error message names the
+// setting and the place where it was set, and says which value was expected and which was found.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 #include "troupe/actors/worker/text_protocol.h"
 
+#include "troupe/actors/node_extension.h"
 #include "troupe/rpc/send_and_close.h"
 
 namespace troupe {
@@ -28,9 +29,9 @@ class NoHttp final : public TextProtocol {
                            std::string) const override {
     return TellNoHttp(timer, kj::mv(stream));
   }
-  kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+  kj::Promise<void> TurnAway(NodeSelf& node, kj::Own<kj::AsyncIoStream> stream,
                              std::string) const override {
-    return TellNoHttp(timer, kj::mv(stream));
+    return TellNoHttp(node.machine().control().timer(), kj::mv(stream));
   }
 };
 

@@ -15,6 +15,8 @@
 
 namespace troupe {
 
+class NodeSelf;
+
 class TextProtocol {
  public:
   class Server {
@@ -32,10 +34,11 @@ class TextProtocol {
 
   // These two tell a client why it is not served, and close the connection. Refuse() is for a
   // worker that has too many connections, and TurnAway() for a node on which no worker is
-  // available.
+  // available. TurnAway() is called on the control loop, and may still answer what monitoring
+  // systems ask about `node`, which outlives the promise.
   virtual kj::Promise<void> Refuse(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
                                    std::string why) const = 0;
-  virtual kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+  virtual kj::Promise<void> TurnAway(NodeSelf& node, kj::Own<kj::AsyncIoStream> stream,
                                      std::string why) const = 0;
 
  protected:

@@ -58,7 +58,8 @@ struct MemberRecord {
   CompactTime datagram;      // When the member last sent a datagram to this node.
   int failed_probes = 0;     // How many probes by this node have failed in a row.
   MemberState state = MemberState::kAlive;
-  bool in_ring = false;  // True once the member is in the ring of members to probe.
+  uint8_t link_only_probes = 0;  // How many probes in a row only its link has answered.
+  bool in_ring = false;          // True once the member is in the ring of members to probe.
 
   const MemberId& id() const { return description->id; }
   const std::string& name() const { return description->id.name; }

@@ -39,7 +39,9 @@ const MemberRecord* Prober::NextSuspect(SwimTurn& turn) {
 // Evaluates a failed probe. Returns true if this node should now suspect the member.
 bool Prober::Accuses(SwimTurn& turn, const Probe& failed, MemberRecord& target) {
   if (failed.reached_by_link || target.traffic > failed.sent) {
-    turn.Notify(SwimNotice::Kind::kNoDatagrams, target.ToMember());
+    if (target.link_only_probes < UINT8_MAX) ++target.link_only_probes;
+    turn.Notify(SwimNotice::Kind::kNoDatagrams, target.ToMember()).in_a_row =
+        target.link_only_probes;
     return false;
   }
   if (failed.urgent) turn.Notify(SwimNotice::Kind::kProbeFailed, target.ToMember());
@@ -195,6 +197,7 @@ void Prober::OnAck(SwimTurn& turn, const PingAck& ack) {
   awareness_.Apply(-1);
   if (MemberRecord* record = view_.Find(probe->target.name, ack.nonce)) {
     record->failed_probes = 0;
+    record->link_only_probes = 0;
     if (probe->urgent) {
       turn.Notify(SwimNotice::Kind::kProbeAnswered, record->ToMember()).round_trip =
           turn.now - probe->sent;

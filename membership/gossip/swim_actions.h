@@ -36,7 +36,8 @@ struct SwimNotice {
     // member. `round_trip` is set.
     kProbeAnswered,
     kProbeFailed,  // The member did not answer a probe that evidence against it had started.
-    kNoDatagrams,  // The member answers on its link, but datagrams do not get through.
+    // The member answers on its link, but datagrams do not get through. `in_a_row` is set.
+    kNoDatagrams,
     // Notices about this node itself.
     kAccused,  // `member.accuser` says that this node is suspect or dead. This node refutes that.
     // `member` is another process with this node's name. To join, this node must replace that
@@ -58,6 +59,7 @@ struct SwimNotice {
   Member member;
   Member previous;
   int accusers = 0;
+  int in_a_row = 0;  // For how many probes that has been so.
   absl::Duration round_trip;
   std::string address;
   std::string detail;

@@ -17,6 +17,7 @@ namespace control = wire::control;
 // cluster, every member is pinged within this time, so a lasting problem stays in the report.
 constexpr absl::Duration kNoDatagramsTold = absl::Seconds(30);
 constexpr absl::Duration kNoDatagramsLong = absl::Seconds(5);
+constexpr int kNoDatagramsInARow = 2;
 constexpr absl::Duration kDropTold = absl::Seconds(10);
 constexpr absl::Duration kSayDropped = absl::Minutes(1);
 
@@ -132,7 +133,13 @@ std::optional<std::vector<std::byte>> GossipShell::Open(GossipSeal::Carrier carr
   return std::nullopt;
 }
 
-void GossipShell::OnNoDatagrams(const std::string& node) {
+void GossipShell::OnNoDatagrams(const std::string& node, int in_a_row) {
+  // A closed port loses all datagrams. A network that loses only some needs no operator, because
+  // the links answer for them.
+  if (in_a_row < kNoDatagramsInARow) {
+    deaf_.erase(node);
+    return;
+  }
   const absl::Time now = self_.Now();
   std::erase_if(deaf_,
                 [now](const auto& item) { return now - item.second.second > kNoDatagramsTold; });

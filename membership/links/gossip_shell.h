@@ -71,8 +71,8 @@ class GossipShell {
   // because that takes a restart with another GossipSecrecy.
   absl::Status SetKeys(GossipKeys keys);
   const GossipSeal& seal() const { return *seal_; }
-  // Call this if `node` answers on its link, but not by datagram.
-  void OnNoDatagrams(const std::string& node);
+  // Call this if `node` answers on its link, but not by datagram, as it has for `in_a_row` probes.
+  void OnNoDatagrams(const std::string& node, int in_a_row);
   // Says which datagrams were dropped or lost lately. Empty if there were none.
   std::string Trouble() const;
 

@@ -598,7 +598,7 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
     case Kind::kProbeFailed:
       break;
     case Kind::kNoDatagrams:
-      gossip.OnNoDatagrams(name);
+      gossip.OnNoDatagrams(name, notice.in_a_row);
       break;
   }
   if (notice.member.map_version > maps.version() && !name.empty()) {

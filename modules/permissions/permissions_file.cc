@@ -26,7 +26,10 @@ absl::Status PermissionsFile::Configure(const Settings& settings, ProgramSetup& 
   const auto file = ReadFile(path_);
   const absl::Status taken = file.ok() ? Take(first_text_ = *file) : file.status();
   if (taken.ok()) return taken;
-  return absl::InvalidArgumentError(absl::StrCat(taken.message(), " (setting permissions)"));
+  const std::string why = absl::StrCat(taken.message(), " (setting permissions)");
+  // A file is empty while it is being copied.
+  const bool may_pass = file.ok() ? file->empty() : absl::IsUnavailable(taken);
+  return may_pass ? absl::UnavailableError(why) : absl::InvalidArgumentError(why);
 }
 
 absl::Status PermissionsFile::Take(const std::string& text) const {

@@ -12,10 +12,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "kj/debug.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/file_data_directory.h"
+#include "troupe/runtime/os/kill_record.h"
 #include "troupe/runtime/os/memory_guard.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -114,6 +116,11 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
     const std::string& disk = machine->disk_path_;
     machine->last_crash_ =
         InstallCrashHandler(machine->options_.node, disk.empty() ? "" : disk + "/crash-note");
+    if (!disk.empty()) {
+      using LastEnd = KillRecord::LastEnd;
+      machine->kills_ = std::make_unique<KillRecord>(
+          disk + "/kills", machine->last_crash_ ? LastEnd::kCrash : LastEnd::kUnknown, absl::Now());
+    }
     machine->memory_guard_ = std::make_unique<MemoryGuard>(machine->statm_->get(), MemoryLimit());
   }
   return machine;
@@ -122,6 +129,7 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
 UvMachine::UvMachine(kj::Badge<UvMachine>, UvMachineOptions options)
     : options_(std::move(options)),
       statm_(std::make_shared<OwnFd>(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC))),
+      started_(absl::Now()),
       security_(std::make_shared<Security>()),
       threads_(std::make_unique<UvThreads>(*options_.log, options_.node, security_)),
       control_(std::make_unique<UvHost>(*options_.log, options_.node, pool_, *security_)) {
@@ -136,6 +144,7 @@ UvMachine::~UvMachine() noexcept(false) {
   // The log and the record store must finish their writes while the data directory is still locked.
   if (log_files_ != nullptr) log_files_->Close();
   if (record_store_ != nullptr) record_store_->Close();
+  kills_ = nullptr;
   data_directory_ = nullptr;
   control_->Leave();
 }
@@ -148,7 +157,11 @@ MachineFigures UvMachine::figures() const {
   if (!disk_path_.empty() && ::statvfs(disk_path_.c_str(), &disk) == 0) {
     out.disk_free = uint64_t{disk.f_bavail} * disk.f_frsize;
     out.disk_size = uint64_t{disk.f_blocks} * disk.f_frsize;
+    out.disk_room =
+        std::min(out.disk_free, record_store_ ? record_store_->room_bytes() : out.disk_free);
   }
+  if (kills_ != nullptr) out.recent_kills = kills_->CountRecent(absl::Now());
+  out.started = started_;
   out.certificates_end = security_->certificates.FirstEnd();
   return out;
 }

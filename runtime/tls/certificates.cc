@@ -63,7 +63,7 @@ absl::StatusOr<Certificates> ReadCertificateFiles(const std::string& directory) 
     auto pem = ReadFile(path);
     if (!pem.ok()) return pem.status();
     // A file is empty while it is being copied. An empty revocation list would admit revoked peers.
-    if (pem->empty()) return absl::InvalidArgumentError(path + " is empty");
+    if (pem->empty()) return absl::UnavailableError(path + " is empty");
     *text = *std::move(pem);
   }
   return read;
@@ -101,8 +101,14 @@ absl::Status CheckNodeCertificates(const Certificates& certificates, const std::
   }
   const X509List authorities = CertificatesIn(certificates.authority);
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
-    const std::string why = VerifyChain(shown, authorities, purpose).error;
-    if (!why.empty()) return BadOwnCertificate(directory, "would be refused by the nodes: " + why);
+    const VerifiedChain verified = VerifyChain(shown, authorities, purpose);
+    if (verified.error.empty()) continue;
+    absl::Status bad =
+        BadOwnCertificate(directory, "would be refused by the nodes: " + verified.error);
+    // An authority may begin later than a certificate that it has signed, or have been renewed.
+    const bool may_pass = std::ranges::any_of(
+        verified.chain, [](const auto& one) { return !WhyNotValidNow(*one).empty(); });
+    return may_pass ? absl::UnavailableError(bad.message()) : bad;
   }
   return absl::OkStatus();
 }

@@ -108,7 +108,7 @@ refused 1 "start it as one, or on an empty directory (setting data-dir)" \
 
 # Errors in a node's settings. Each error message ends with the source of the setting, such as a
 # flag.
-refused 2 "cannot read no.toml: No such file or directory (flag --config)" "$program" --config no.toml
+refused 1 "cannot read no.toml: No such file or directory (flag --config)" "$program" --config no.toml
 head -c 1100000 /dev/zero | tr '\0' '#' >large.toml
 refused 2 "config: expected at most 1048576 bytes in large.toml" "$program" --config large.toml
 echo short >keys

@@ -191,13 +191,15 @@ Task<void> HttpConnection::SendEvents(HttpReply reply) {
   }
 }
 
-kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream, HttpReply why) {
+kj::Promise<void> AnswerOnce(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                             std::function<HttpReply(const HttpRequest&)> answer) {
   auto http =
       kj::heap<HttpConnection>(timer, nullptr, kj::mv(stream), HttpSizes{.head_bytes = 8 << 10});
-  auto served = http->Serve([&request = http->request(), why]() -> kj::Promise<HttpReply> {
-    request.closes = true;
-    return HasPath(request, "/health") ? Healthy() : why;
-  });
+  auto served = http->Serve(
+      [&request = http->request(), answer = std::move(answer)]() -> kj::Promise<HttpReply> {
+        request.closes = true;
+        return answer(request);
+      });
   return kj::mv(served).AsPromise().attach(kj::mv(http));
 }
 

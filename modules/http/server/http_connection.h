@@ -84,9 +84,8 @@ class HttpConnection {
   bool body_waits_ = false;  // The request has a body that nobody has begun to read.
 };
 
-// Answers one request while no worker can: with `why`, except for /health. Nobody should
-// restart the process: it may be joining, and if a worker is blocked, the Watchdog knows best when
-// the node can end without a loss.
-kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream, HttpReply why);
+// Answers one small request, and closes the connection. It is for an event loop without a server.
+kj::Promise<void> AnswerOnce(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                             std::function<HttpReply(const HttpRequest&)> answer);
 
 }  // namespace troupe

@@ -142,8 +142,7 @@ kj::Promise<HttpReply> HttpGateway::Handle(HttpPath path, const HttpRequest& req
 
 kj::Promise<HttpReply> HttpGateway::ShowMetrics() {
   return pages_.Metrics().then([](std::string&& text) {
-    return HttpReply{.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                     .body = std::move(text)};
+    return HttpReply{.content_type = kMetricsType, .body = std::move(text)};
   });
 }
 

@@ -1,6 +1,7 @@
 // Http: connects the HTTP server with the program and with each worker (http.h).
 #include <utility>
 
+#include "troupe/actors/node_extension.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/actors/worker/text_protocol.h"
 #include "troupe/http/http.h"
@@ -66,9 +67,19 @@ class Http::Protocol final : public TextProtocol {
                            std::string why) const override {
     return SendAndClose(timer, kj::mv(stream), LastText(Problem(503, why, "overloaded")));
   }
-  kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+  kj::Promise<void> TurnAway(NodeSelf& node, kj::Own<kj::AsyncIoStream> stream,
                              std::string why) const override {
-    return AnswerEarly(timer, kj::mv(stream), Problem(503, why, "overloaded"));
+    Host& host = node.machine().control();
+    auto answer = [this, &node, &host, why = std::move(why)](const HttpRequest& request) {
+      // Nobody should restart the process: it may be joining, and if a worker is blocked, the
+      // Watchdog knows best when the node can end without a loss.
+      if (HasPath(request, "/health")) return Healthy();
+      const bool is_safe = host.network().encrypts() || IsSafeHost(request.host, options.hosts);
+      if (is_safe && request.reads() && HasPath(request, "/metrics"))
+        return HttpReply{.content_type = kMetricsType, .body = MetricsWithoutWorkers(node)};
+      return Problem(503, why, "overloaded");
+    };
+    return AnswerOnce(host.timer(), kj::mv(stream), std::move(answer));
   }
 
   HttpOptions options;

@@ -123,7 +123,17 @@ void AddProcess(const MachineFigures& process, MetricsText& out) {
           static_cast<double>(process.open_files));
   out.Add("process_max_fds", "gauge", "The limit for open file descriptors.",
           static_cast<double>(process.files_max));
+  out.Add("process_start_time_seconds", "gauge", "When this process started, as a Unix time.",
+          absl::ToDoubleSeconds(
+              absl::Trunc(process.started - absl::UnixEpoch(), absl::Milliseconds(1))));
   if (process.disk_size > 0) {
+    out.Add("troupe_recent_kills", "gauge",
+            "Processes of this node that were killed in the last hour, or have lost power.",
+            process.recent_kills);
+    out.Add("troupe_disk_room_bytes", "gauge",
+            "Free bytes that are left until actors can no longer grow. The node needs the rest to "
+            "rewrite its files.",
+            static_cast<double>(process.disk_room));
     out.Add("troupe_disk_free_bytes", "gauge", "Free bytes on the disk of the data directory.",
             static_cast<double>(process.disk_free));
     out.Add("troupe_disk_size_bytes", "gauge", "Size of the disk of the data directory.",
@@ -136,6 +146,24 @@ void AddProcess(const MachineFigures& process, MetricsText& out) {
   }
 }
 
+// Adds the figures that need neither a cluster nor the workers.
+void AddOwnFigures(NodeSelf& node, MetricsText& out) {
+  out.Add("troupe_node_joined", "gauge",
+          "1 if this process has joined its cluster and started its workers, else 0.",
+          node.workers().running() ? 1 : 0);
+  out.Begin("troupe_build_info", "gauge",
+            "Always 1. The labels name the build of the program and the version of troupe.");
+  out.Add({{"build", NameOfBuild(node.options().membership.build)}, {"version", kVersion}}, 1);
+  const DiskFigures disk = node.disk_figures();
+  out.Add("troupe_disk_refuses_growth", "gauge",
+          "1 if the disk is so full that actors may not grow on this node, else 0.",
+          disk.refuses_growth ? 1 : 0);
+  out.Add("troupe_disk_damaged", "gauge",
+          "1 if this node has damaged files, or has replaced such within an hour, else 0.",
+          disk.is_damaged || disk.was_damaged ? 1 : 0);
+  AddProcess(node.machine().figures(), out);
+}
+
 void AddSources(const auto& candidates, MetricsText& out) {
   for (const auto& candidate : candidates) {
     if (auto* source = dynamic_cast<const MetricsSource*>(candidate.get())) source->AddMetrics(out);
@@ -143,6 +171,12 @@ void AddSources(const auto& candidates, MetricsText& out) {
 }
 
 }  // namespace
+
+std::string MetricsWithoutWorkers(NodeSelf& node) {
+  MetricsText out;
+  AddOwnFigures(node, out);
+  return out.Take();
+}
 
 kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
   return node.workers().SumOfStatus().then([&node](WorkerStatus&& sum) {
@@ -171,13 +205,6 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
         "troupe_last_backup_timestamp_seconds", "gauge",
         "When the cluster's last backup was made, as a Unix time. 0 if this node knows of none.",
         static_cast<double>(absl::ToUnixSeconds(sum.last_backup)));
-    const DiskFigures disk = node.disk_figures();
-    out.Add("troupe_disk_refuses_growth", "gauge",
-            "1 if the disk is so full that actors may not grow on this node, else 0.",
-            disk.refuses_growth ? 1 : 0);
-    out.Add("troupe_disk_damaged", "gauge",
-            "1 if this node has damaged files, or has replaced such within an hour, else 0.",
-            disk.is_damaged || disk.was_damaged ? 1 : 0);
     out.Add("troupe_one_way_calls_waiting", "gauge",
             "One-way calls that wait for actors of this node.",
             static_cast<double>(sum.told_waiting));
@@ -205,9 +232,6 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Begin("troupe_disk_flush_seconds", "histogram",
               "Time from handing changes to the disk until it reports them as flushed.");
     out.Add({}, Latencies::kLimits, sum.flushes.took, absl::ToDoubleSeconds(sum.flushes.all));
-    out.Begin("troupe_build_info", "gauge",
-              "Always 1. The labels name the build of the program and the version of troupe.");
-    out.Add({{"build", NameOfBuild(node.options().membership.build)}, {"version", kVersion}}, 1);
     out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
     std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"down", 0}};
     for (const auto& member : membership.members()) ++members[member.state];
@@ -218,7 +242,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
             "1 if a majority of the voters answers this node, else 0.",
             membership.IsStranded() ? 0 : 1);
     AddMemory(node.workers().memory(), out);
-    AddProcess(node.machine().figures(), out);
+    AddOwnFigures(node, out);
     AddSources(node.registry().modules(), out);
     if (const auto& types = node.registry().types(); !types.empty())
       AddSources(*types.begin()->second.extensions, out);  // They are the same for all types.

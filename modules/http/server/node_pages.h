@@ -35,5 +35,9 @@ class NodePages {
 
 // Returns the figures of the node, for Metrics(). Called on the control loop.
 kj::Promise<std::string> CollectMetrics(NodeSelf& node);
+// Returns those of the figures that a node also has before it joins, or while all its workers are
+// blocked. Called on the control loop.
+std::string MetricsWithoutWorkers(NodeSelf& node);
+inline constexpr char kMetricsType[] = "text/plain; version=0.0.4; charset=utf-8";
 
 }  // namespace troupe

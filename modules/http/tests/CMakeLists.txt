@@ -3,7 +3,8 @@ troupe_schema(http_tests forms.capnp)
 troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-hello
   DEPENDS troupe::all)
 
-# A real Prometheus reads the figures of nodes, on machines that have it.
+# A real Prometheus reads the figures of nodes, on machines that have it. `./dev test all`, and so the
+# gate, installs it.
 find_program(TROUPE_prometheus prometheus)
 find_program(TROUPE_promtool promtool)
 if(TROUPE_prometheus AND TROUPE_promtool)

@@ -148,7 +148,7 @@ absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
     try {
       sink = std::make_shared<FileSpans>(to);
     } catch (const Error& error) {
-      return absl::InvalidArgumentError(absl::StrCat(error.what(), " (setting trace)"));
+      return absl::UnavailableError(absl::StrCat(error.what(), " (setting trace)"));
     }
   }
   setup.registry.Intercept(std::make_shared<Tracing>(sink), Registry::Place::kOutermost);

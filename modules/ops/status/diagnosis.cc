@@ -18,6 +18,9 @@ using Results = std::vector<CheckResult>;
 constexpr absl::Duration kClocksApart = absl::Seconds(1);
 constexpr uint64_t kFilesLeast = 4096;
 constexpr double kNearlyFull = 0.9;
+// A small disk is nearly full earlier, as for the alert TroupeDiskNearlyFull.
+constexpr uint64_t kRoomShare = 5;
+constexpr uint64_t kRoomBytes = 1 << 30;
 constexpr double kMemoryLowShare = 0.65;  // Where MemoryLevel::kLow begins.
 
 std::vector<const NodeRow*> Answering(const StatusReport& report) {
@@ -148,7 +151,13 @@ CheckResult JudgeDisk(const NodeRow& node) {
   if (figures.disk_size == 0) return {};
   const double full =
       1 - static_cast<double>(figures.disk_free) / static_cast<double>(figures.disk_size);
-  if (full < kNearlyFull) return {};
+  if (full < kNearlyFull) {
+    if (figures.disk_room >= std::min(figures.disk_size / kRoomShare, kRoomBytes)) return {};
+    return {Grade::kWarning, "",
+            absl::StrCat("the disk of ", node.name, " has room for only ", Size(figures.disk_room),
+                         " more. The node needs the rest to rewrite its files, so its actors then "
+                         "cannot grow. Enlarge the disk")};
+  }
   return {Grade::kBad, "",
           absl::StrCat("the disk of ", node.name, " has only ", Size(figures.disk_free), " of ",
                        Size(figures.disk_size),

@@ -26,12 +26,27 @@ const char* Do(const std::vector<std::string>& names) {
   return names.size() == 1 ? " does" : " do";
 }
 
-std::vector<std::string> NodesIn(const StatusReport& report, const char* state) {
+std::vector<std::string> NodesWith(const StatusReport& report, auto holds) {
   std::vector<std::string> out;
   for (const NodeRow& node : report.nodes) {
-    if (node.state == state) out.push_back(node.name);
+    if (holds(node)) out.push_back(node.name);
   }
   return out;
+}
+
+std::vector<std::string> NodesIn(const StatusReport& report, const char* state) {
+  return NodesWith(report, [state](const NodeRow& node) { return node.state == state; });
+}
+
+// Returns true if the cluster lacks this node, and no actor's code is to blame for that.
+bool IsMissing(const StatusReport& report, const NodeRow& node) {
+  return std::ranges::count(report.gone, node.name) > 0 ||
+         (node.state == "down" && !node.blocked && !node.answer.trouble.empty());
+}
+
+std::string HaveNotJoined(const std::vector<std::string>& names) {
+  return absl::StrCat(JoinNames(names), names.size() == 1 ? " runs, but has not joined"
+                                                          : " run, but have not joined");
 }
 
 // Returns how long ago the present problem with `subject` was noticed. Returns nullopt if the last
@@ -120,6 +135,56 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+constexpr char kAdviceForJoining[] =
+    "A node that does not join within seconds says why in its log, and below the table of `troupe "
+    "status`";
+
+std::string WhichWritesFail(const StatusReport& report) {
+  if (report.frozen == 0) return "";
+  if (report.frozen == report.shards) return "No write is served. ";
+  return absl::StrCat("No write is served in ", report.frozen, " of the ", report.shards,
+                      " shards. ");
+}
+
+void FindNoMajority(const StatusReport& report, std::vector<Finding>& out) {
+  if (!report.stands_still) return;
+  std::vector<std::string> silent, joining, stranded;
+  for (const NodeRow& node : report.nodes) {
+    if (IsMissing(report, node)) (node.is_joining() ? joining : silent).push_back(node.name);
+    if (node.answer.is_stranded) stranded.push_back(node.name);
+  }
+  std::string text = WhichWritesFail(report);
+  if (silent.empty() && joining.empty()) {
+    // If an actor blocks the missing voters, FindNodes() names it.
+    if (stranded.empty() || std::ranges::any_of(report.nodes, &NodeRow::blocked)) return;
+    absl::StrAppend(&text, "No majority of the voters ", JoinNames(report.voters), " answers ",
+                    JoinNames(stranded));
+    out.push_back(
+        {Grade::kBad, text, "They run, so look at the network between them, and at their disks"});
+    return;
+  }
+  if (!silent.empty()) absl::StrAppend(&text, JoinNames(silent), Do(silent), " not answer. ");
+  if (!joining.empty()) absl::StrAppend(&text, HaveNotJoined(joining), ". ");
+  absl::StrAppend(&text, "Too few of the voters ", JoinNames(report.voters),
+                  " are left to decide who takes over");
+  if (!silent.empty()) {
+    const char* const them = silent.size() == 1 ? "it" : "them";
+    absl::StrAppend(&text, ": start ", joining.empty() ? them : JoinNames(silent), " again");
+  }
+  // They may only be paused. After a minute, the other nodes advise `recover`.
+  const auto adviser = std::ranges::find_if(
+      report.nodes, [](const NodeRow& node) { return !node.answer.notice.empty(); });
+  std::string advice;
+  if (adviser != report.nodes.end()) {
+    advice = absl::StrCat(adviser->name, " reports that ", adviser->answer.notice);
+  } else if (!joining.empty()) {
+    advice =
+        "A node with an empty or damaged data directory has lost its vote, and needs a majority to "
+        "join. The log of each node says what it waits for";
+  }
+  out.push_back({Grade::kBad, text, advice, Since(report, (silent.empty() ? joining : silent)[0])});
+}
+
 void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   std::vector<std::string> down, cut;
   for (const NodeRow& node : report.nodes) {
@@ -136,7 +201,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                                   : "Start it again; its log has the stack trace",
                      Since(report, node.name)});
     }
-    if (!node.blocked) (node.answer.trouble.empty() ? cut : down).push_back(node.name);
+    if (!node.blocked && !node.is_joining())
+      (node.answer.trouble.empty() ? cut : down).push_back(node.name);
   }
   if (!cut.empty()) {
     const std::string& notice =
@@ -149,24 +215,9 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                         : absl::StrCat(cut.front(), " reports that ", notice),
          Since(report, cut.front())});
   }
-  // If all missing voters are blocked by an actor, the findings above have named them.
-  if (report.stands_still && down.size() + report.gone.size() > 0) {
-    down.insert(down.end(), report.gone.begin(), report.gone.end());
-    std::ranges::sort(down);
-    // They may only be paused. After a minute, the other nodes advise `recover`.
-    const auto adviser = std::ranges::find_if(
-        report.nodes, [](const NodeRow& node) { return !node.answer.notice.empty(); });
-    out.push_back(
-        {Grade::kBad,
-         absl::StrCat(JoinNames(down), Do(down), " not answer. Too few of the voters ",
-                      JoinNames(report.voters), " are left to decide who takes over: start ",
-                      down.size() == 1 ? "it" : "them", " again"),
-         adviser == report.nodes.end()
-             ? ""
-             : absl::StrCat(adviser->name, " reports that ", adviser->answer.notice),
-         Since(report, down.front())});
-    return;
-  }
+  const auto is_missing = [&report](const NodeRow& node) { return IsMissing(report, node); };
+  if (report.stands_still && std::ranges::any_of(report.nodes, is_missing))
+    return;  // FindNoMajority() has named them.
   // The table of `troupe status` has the reason why each node has not answered.
   const char* const kAwait = "If this lasts, look at the log of the node";
   if (!report.unled.empty()) {
@@ -209,6 +260,13 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                       down.size() == 1 ? QuoteForShell(down.front()) : "NAME", "`"),
          Since(report, down.front())});
   }
+  for (const NodeRow& node : report.nodes) {
+    if (node.state != "down" || !node.is_joining()) continue;
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(HaveNotJoined({node.name}), served ? "; all actors are served" : ""),
+         kAdviceForJoining, Since(report, node.name)});
+  }
   const std::vector<std::string> leaving = NodesIn(report, "draining");
   if (!leaving.empty()) {
     out.push_back(
@@ -227,7 +285,9 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
     std::vector<std::string> down, advice;
     for (const NodeRow& node : report.nodes) {
       if (node.state != "down") continue;
-      if (node.answer.notice.empty()) {
+      if (node.is_joining()) {
+        advice.push_back(HaveNotJoined({node.name}) + ", and its log says why");
+      } else if (node.answer.notice.empty()) {
         down.push_back(node.name);
       } else {  // It runs, and knows why it cannot come back.
         advice.push_back(absl::StrCat(node.name, " reports that ", node.answer.notice));
@@ -262,6 +322,34 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
         {Grade::kBad,
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
          reported.empty() && report.unwritable == 0 ? AdviceWithoutCause(report) : ""});
+  }
+}
+
+void FindRefusedWrites(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.catching_up > 0) {
+    out.push_back({Grade::kBad,
+                   absl::StrCat("The actors of ", Count(report.catching_up, "shard"),
+                                " cannot be changed until another replica has caught up"),
+                   "If this lasts, look for a node that is slow, or out of memory or disk"});
+  }
+  if (report.out_of_disk > 0) {
+    const auto low = NodesWith(
+        report, [](const NodeRow& node) { return node.disk_is_low && node.replicas > 0; });
+    out.push_back({Grade::kBad,
+                   absl::StrCat("The disk is full or nearly full on ", JoinNames(low), ", so ",
+                                Count(report.out_of_disk, "shard"),
+                                report.out_of_disk == 1 ? " refuses" : " refuse",
+                                " calls that make actors grow"),
+                   "Erase actors, add nodes, or enlarge the disks"});
+  }
+  const auto full = NodesWith(report, [](const NodeRow& node) {
+    return node.answer.memory_is_full && node.state != "down" && node.replicas > 0;
+  });
+  if (!full.empty()) {
+    out.push_back({Grade::kBad,
+                   absl::StrCat("The memory is full on ", JoinNames(full),
+                                ", so calls that make actors grow are refused"),
+                   "Erase actors, add nodes, or give the nodes more memory"});
   }
 }
 
@@ -435,6 +523,24 @@ void FindCrashes(const StatusReport& report, std::vector<Finding>& out) {
                  absl::StrCat("The log of ", last.node, " has the stack trace")});
 }
 
+// One loss of power costs each node one process, and is no pattern. TroupeNodesKilled has the same
+// rule.
+void FindKills(const StatusReport& report, std::vector<Finding>& out) {
+  uint64_t all = 0;
+  std::vector<std::string> names;
+  for (const NodeRow& node : report.nodes) {
+    all += node.answer.figures.recent_kills;
+    if (node.answer.figures.recent_kills > 0) names.push_back(node.name);
+  }
+  if (all < 3 || all == names.size()) return;
+  out.push_back(
+      {Grade::kWarning,
+       absl::StrCat(JoinNames(names), names.size() == 1 ? " was" : " were", " killed ", all,
+                    " times in the last hour"),
+       "A killed process logs nothing. Ask its supervisor and the kernel's log why: often "
+       "it has exceeded a limit of memory"});
+}
+
 // A caller without the right to see them gets no examples.
 std::string ExampleOf(const Tally& tally) {
   return tally.examples.empty()
@@ -464,12 +570,17 @@ void FindDeadLetters(const StatusReport& report, std::vector<Finding>& out) {
        "Correct the cause, then see `troupe dead-letters`"});
 }
 
-void FindHold(const Restoration& restoration, std::vector<Finding>& out) {
+void FindUnfinishedRestore(const Restoration& restoration, std::vector<Finding>& out) {
   if (restoration.stage == Restoration::Stage::kFilling) {
     out.push_back({Grade::kBad, "A restore runs or was interrupted, so the cluster serves no calls",
                    "If `troupe restore` has ended, run it again"});
-  } else if (restoration.held()) {
-    out.push_back({Grade::kWarning,
+  }
+}
+
+// It is meant to be so, and therefore comes after everything else that is bad.
+void FindHold(const Restoration& restoration, std::vector<Finding>& out) {
+  if (restoration.held() && restoration.stage != Restoration::Stage::kFilling) {
+    out.push_back({Grade::kBad,
                    "The cluster is held after a restore: it serves reads, but refuses writes, and "
                    "nothing wakes, expires or is sent",
                    restoration.is_copy ? "Run `troupe release --as-copy`"
@@ -493,20 +604,24 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
              "It may be well: check the way from this machine to the nodes"}};
   }
   std::vector<Finding> out;
-  FindHold(report.restoration, out);
+  FindNoMajority(report, out);
+  FindUnfinishedRestore(report.restoration, out);
   FindSlow(report, out);
   FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
   FindCrashingBuilds(report, out);
   FindNodes(report, out);
   FindOpenNodes(report, out);
   FindShards(report, out);
+  FindRefusedWrites(report, out);
   FindPausedRuns(report, out);
   FindFailingCalls(report, out);
+  FindHold(report.restoration, out);
   FindWorseBuilds(report, out);
   FindActors(report, out);
   FindMissingReplicas(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
   FindCrashes(report, out);
+  FindKills(report, out);
   FindDeadLetters(report, out);
   FindTooFewNodes(report, out);  // It is always true of a single node, and must not hide the rest.
   FindStartingShards(report, out);

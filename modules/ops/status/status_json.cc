@@ -61,6 +61,8 @@ Json JsonOf(const NodeRow& row) {
                   {"open_files", answer.figures.open_files},
                   {"disk_free", answer.figures.disk_free},
                   {"disk_size", answer.figures.disk_size},
+                  {"disk_room", answer.figures.disk_room},
+                  {"recent_kills", answer.figures.recent_kills},
                   {"map_version", answer.map_version},
                   {"actors", answer.actors},
                   {"stored_actors", answer.stored_actors},
@@ -145,6 +147,8 @@ Json JsonOfShards(const StatusReport& report) {
   for (const auto& [size, count] : report.isr_sizes) sizes.Add({{absl::StrCat(size), count}});
   return Json::Object({{"total", report.shards},
                        {"unwritable", report.unwritable},
+                       {"catching_up", report.catching_up},
+                       {"out_of_disk", report.out_of_disk},
                        {"no_primary", report.no_primary},
                        {"lost", report.lost},
                        {"waiting_shards", report.waiting_shards},

@@ -85,6 +85,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   for (const auto& answer : answers) {
     if (answer.node == node.name) row.answer = answer;
   }
+  row.disk_is_low = node.disk_is_low || row.answer.disk_is_low;
   return row;
 }
 
@@ -108,9 +109,41 @@ void CountShards(const ClusterState& map, StatusReport& report) {
     report.under_replicated += shard.isr.size() < wanted[map.RoleOf(id)];
     report.awaiting += shard.isr.size() < wanted[map.RoleOf(id)] && shard.learners.empty() &&
                        !shard.reserved.empty();
-    report.unwritable +=
-        shard.primary != 0 && std::max(shard.isr.size(), wanted[map.RoleOf(id)]) < map.min_isr(id);
+    if (shard.primary != 0 && shard.isr.size() < map.min_isr(id))
+      ++(wanted[map.RoleOf(id)] < map.min_isr(id) ? report.unwritable : report.catching_up);
     ++report.isr_sizes[shard.isr.size()];
+  }
+}
+
+// Follows LocalShard::WhyDisksAreLow().
+void CountShardsOutOfDisk(const ClusterState& map, StatusReport& report) {
+  ReplicaSet low;
+  for (const NodeRow& row : report.nodes) {
+    if (row.disk_is_low) Insert(low, row.boot);
+  }
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ReplicaSet& isr = map.shards[id].isr;
+    const size_t with_room =
+        std::ranges::count_if(isr, [&low](ReplicaId one) { return !Contains(low, one); });
+    report.out_of_disk +=
+        map.IsDurable(id) && with_room < isr.size() && with_room < map.min_isr(id);
+  }
+}
+
+// A write needs all in-sync replicas. So without new maps, a shard serves writes only as long as
+// its primary reaches all of them, which is possible in a cluster of five or more.
+void CountFrozenShards(const ClusterState& map, const ReplicaSet& gone, StatusReport& report) {
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ShardEntry& shard = map.shards[id];
+    const auto primary = std::ranges::find(report.nodes, shard.primary, &NodeRow::boot);
+    const auto is_missing = [&](ReplicaId replica) {
+      const NodeEntry* node = map.FindBoot(replica);
+      if (node == nullptr || Contains(gone, replica)) return true;
+      const auto seen = primary->answer.members.find(node->name);
+      return seen != primary->answer.members.end() && seen->second != "alive";
+    };
+    report.frozen += primary == report.nodes.end() || shard.isr.size() < map.min_isr(id) ||
+                     std::ranges::any_of(shard.isr, is_missing);
   }
 }
 
@@ -120,6 +153,7 @@ void FindGone(const ClusterState& map, StatusReport& report) {
   for (const auto& row : report.nodes) {
     const bool counts = row.state == "up" || row.state == "draining";
     const bool silent = !row.answer.trouble.empty() && row.answer.trouble != kNotAsked;
+    if (row.answer.is_stranded) voters_gone += std::ranges::count(report.voters, row.name);
     // A node that answers this program is alive, whatever other nodes say.
     if (row.answer.trouble.empty() || (row.seen != "down" && !silent)) continue;
     // Count this node even if the cluster has marked it down, because such a node stays a voter
@@ -141,6 +175,7 @@ void FindGone(const ClusterState& map, StatusReport& report) {
   }
   report.stands_still =
       voters_gone > 0 && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
+  if (report.stands_still) CountFrozenShards(map, boots, report);
 }
 
 void ListCrashes(const ClusterState& map, StatusReport& report) {
@@ -219,6 +254,12 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   answer.figures.memory_max = checkup.getMemoryMax();
   answer.figures.disk_free = checkup.getDiskFree();
   answer.figures.disk_size = checkup.getDiskSize();
+  answer.figures.disk_room =
+      checkup.getDiskFree() - std::min(checkup.getDiskFree(), checkup.getDiskReserve());
+  answer.figures.recent_kills = checkup.getRecentKills();
+  answer.disk_is_low = checkup.getDiskIsLow();
+  answer.memory_is_full = checkup.getMemoryIsFull();
+  answer.is_stranded = checkup.getIsStranded();
   if (checkup.getCertificatesEnd() != 0) {
     answer.figures.certificates_end = absl::FromUnixSeconds(checkup.getCertificatesEnd());
   }
@@ -354,6 +395,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   ListCrashes(map, report);
   ListFailingMethods(report);
   CountShards(map, report);
+  CountShardsOutOfDisk(map, report);
   FindMoves(map, report);
   FindGone(map, report);
   for (const auto& node : report.nodes) {

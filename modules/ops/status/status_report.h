@@ -82,7 +82,10 @@ struct NodeAnswer {
   // These two count from the start of the node.
   std::map<std::string, WorkflowCounts> workflows = {};
   uint64_t new_dead_letters = 0;
-  std::string worsening = {};  // See BuildWatch.
+  std::string worsening = {};   // See BuildWatch.
+  bool disk_is_low = false;     // The node's disk takes no more state.
+  bool memory_is_full = false;  // Actors with a replica on this node cannot grow.
+  bool is_stranded = false;     // No majority of the voters answers this node.
 };
 
 struct NodeRow {
@@ -107,6 +110,10 @@ struct NodeRow {
   uint64_t reserved = 0;  // Shards that keep the place of its replica.
   std::string troupe_version = {};  // These two are from the map, so known of a node that is down.
   uint32_t known_level = 1;
+  bool disk_is_low = false;  // According to the map or to the node.
+
+  // Returns true if a new process of the node runs, but is no member yet. So it cannot answer.
+  bool is_joining() const { return seen == "starting" && !answer.trouble.empty(); }
 };
 
 // A crash of a node within the last hour, whether or not an actor is to blame.
@@ -163,6 +170,10 @@ struct StatusReport {
   uint64_t lost = 0;
   // Shards that have a primary, but fewer replicas than a change needs, and no nodes for enough.
   uint64_t unwritable = 0;
+  // Like `unwritable`, but there are enough nodes, whose replicas have to catch up.
+  uint64_t catching_up = 0;
+  // Shards whose actors cannot grow, because too few of their replicas have room on their disks.
+  uint64_t out_of_disk = 0;
   // Numbers of the shards without a primary, as `troupe declare-lost` expects them.
   std::vector<ShardId> waiting_shards;
   std::vector<ShardId> lost_shards;
@@ -185,8 +196,11 @@ struct StatusReport {
   // Shards that cannot answer calls, because their primary or too many of their replicas are on
   // nodes in `gone`.
   std::vector<ShardId> unled;
-  // True if so many voters are gone, marked down or not, that the cluster cannot change its map.
+  // True if so many voters are gone or cut off, marked down or not, that the cluster cannot change
+  // its map.
   bool stands_still = false;
+  // If so, the shards that serve no write, because they would need a new map to do without a node.
+  uint64_t frozen = 0;
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<CrashRow> crashes;  // The oldest first.
@@ -207,7 +221,7 @@ struct StatusReport {
   bool blind() const;
 
   bool serves_all() const {
-    return no_primary + lost + unwritable == 0 && unled.empty() && stalled.empty();
+    return no_primary + lost + unwritable + catching_up == 0 && unled.empty() && stalled.empty();
   }
   // Returns true if each shard has a primary that answers, each shard has as many replicas as are
   // possible, and no node is in `gone`.

@@ -174,7 +174,8 @@ TEST(Findings, SayInOneSentenceWhatIsWrong) {
   NodeAnswer alone = a;
   alone.members["b"] = alone.members["c"] = "down";
   EXPECT_EQ(WorstOf(down, {alone, Silent("b"), Silent("c")}),
-            "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
+            "No write is served. b and c do not answer. Too few of the voters a, b and c are left "
+            "to decide who takes "
             "over: start them again");
   ClusterState lost = down;
   lost.shards[1].state = ShardState::kLost;

@@ -29,7 +29,8 @@ StatusReport HealthyReport() {
                            .open_files = 50,
                            .files_max = 65536,
                            .disk_free = 50,
-                           .disk_size = 100};
+                           .disk_size = 100,
+                           .disk_room = 30};
     report.nodes.push_back(node);
   }
   return report;
@@ -96,6 +97,9 @@ TEST(Diagnose, NamesLowLimitsAndFullDisks) {
   report = HealthyReport();
   report.nodes[2].answer.figures.disk_free = 5;
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("the disk of n3 has only"));
+  report = HealthyReport();
+  report.nodes[2].answer.figures.disk_room = 10;
+  EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("the disk of n3 has room for only"));
   report = HealthyReport();
   report.nodes[2].answer.figures.resident_bytes = 1 << 30;
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("n3 uses 1.1 GB of 1.1 GB of memory"));

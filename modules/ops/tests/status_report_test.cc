@@ -126,8 +126,101 @@ TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   EXPECT_THAT(Summary(MakeStatusReport(map, answers)), testing::Not(HasSubstr("Too few")));
   answers[0].members["b"] = answers[0].members["c"] = "down";
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
-            "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
+            "No write is served. b and c do not answer. Too few of the voters a, b and c are left "
+            "to decide who takes "
             "over: start them again.");
+}
+
+// Returns the answers in which a misses b and c, and sees them as `seen`.
+std::vector<NodeAnswer> OnlyAAnswers(const char* seen) {
+  auto answers = Answers();
+  answers[1].members.clear();
+  answers[2].members.clear();
+  answers[1].trouble = answers[2].trouble = "refused";
+  answers[0].members["b"] = answers[0].members["c"] = seen;
+  return answers;
+}
+
+TEST(Summary, CountsTheShardsThatStillServeWritesWithoutAMajority) {
+  auto map = Cluster();
+  map.roles[0].min_isr = 1;
+  map.shards[0].isr = {1};
+  EXPECT_THAT(Summary(MakeStatusReport(map, OnlyAAnswers("down"))),
+              testing::StartsWith("No write is served in 3 of the 4 shards. b and c do not"));
+}
+
+TEST(Summary, SaysThatNoWriteIsServedIfAllNodesAnswerHereButNotEachOther) {
+  auto answers = Answers();
+  answers[0].is_stranded = true;
+  EXPECT_FALSE(MakeStatusReport(Cluster(), answers).stands_still);
+  for (NodeAnswer& answer : answers) {
+    answer.is_stranded = true;
+    for (auto& [name, state] : answer.members) state = name == answer.node ? "alive" : "down";
+  }
+  EXPECT_THAT(Summary(MakeStatusReport(Cluster(), answers)),
+              testing::StartsWith("No write is served. No majority of the voters a, b and c"));
+}
+
+TEST(Summary, DoesNotAdviseToStartNodesThatRun) {
+  auto answers = OnlyAAnswers("starting");
+  std::string summary = Summary(MakeStatusReport(Cluster(), answers));
+  EXPECT_THAT(summary, HasSubstr("No write is served. b and c run, but have not joined."));
+  EXPECT_THAT(summary, Not(HasSubstr("again")));
+  answers[0].members["c"] = "down";
+  EXPECT_THAT(Summary(MakeStatusReport(Cluster(), answers)), HasSubstr(": start c again"));
+
+  auto report = WithoutNodeB();
+  report.nodes[1].seen = "starting";
+  for (const uint64_t waiting : {0, 1}) {
+    report.no_primary = waiting;
+    summary = Summary(report);
+    EXPECT_THAT(summary, HasSubstr("b runs, but has not joined"));
+    EXPECT_THAT(summary, Not(HasSubstr("again")));
+  }
+}
+
+// `troupe status` takes its exit code from this grade.
+Grade GradeOf(const ClusterState& map, const std::vector<NodeAnswer>& answers) {
+  return FindingsOf(MakeStatusReport(map, answers)).front().grade;
+}
+
+TEST(Summary, IsBadOnceTooFewDisksHaveRoom) {
+  auto map = Cluster();
+  map.roles[0].durable = true;
+  auto answers = Answers();
+  map.nodes[0].disk_is_low = true;
+  EXPECT_NE(GradeOf(map, answers), Grade::kBad) << "two replicas have room";
+  answers[1].disk_is_low = true;
+  EXPECT_EQ(GradeOf(map, answers), Grade::kBad);
+  EXPECT_THAT(Summary(MakeStatusReport(map, answers)),
+              HasSubstr("nearly full on a and b, so 4 shards refuse calls that make actors grow"));
+  map.roles[0].durable = false;
+  EXPECT_NE(GradeOf(map, answers), Grade::kBad);
+}
+
+TEST(Summary, IsBadWhileTheMemoryOfAReplicaIsFull) {
+  auto answers = Answers();
+  answers[2].memory_is_full = true;
+  auto map = Cluster();
+  EXPECT_EQ(GradeOf(map, answers), Grade::kBad);
+  for (auto& shard : map.shards) shard.isr = {shard.primary = 1, 2};
+  EXPECT_NE(GradeOf(map, answers), Grade::kBad);
+}
+
+TEST(Summary, IsBadWhileWritesWouldWaitForAReplicaThatCatchesUp) {
+  auto map = Cluster();
+  map.shards[0].isr = {1};
+  map.shards[0].learners = {2};
+  EXPECT_EQ(GradeOf(map, Answers()), Grade::kBad);
+}
+
+TEST(Summary, NamesNodesThatKeepBeingKilledButNotOneLossOfPower) {
+  auto answers = Answers();
+  for (NodeAnswer& answer : answers) answer.figures.recent_kills = 1;
+  EXPECT_EQ(GradeOf(Cluster(), answers), Grade::kGood);
+  answers[1].figures.recent_kills = 2;
+  EXPECT_THAT(Summary(MakeStatusReport(Cluster(), answers)),
+              HasSubstr("a, b and c were killed 4 times in the last hour"));
 }
 
 TEST(Summary, NamesTheWorstProblemFirst) {
@@ -251,7 +344,8 @@ TEST(StatusReport, SaysThatTheMajorityIsGoneAlsoIfItsVotersAreDown) {
     shard.isr = {1};
   }
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
-            "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
+            "No write is served. b and c do not answer. Too few of the voters a, b and c are left "
+            "to decide who takes "
             "over: start them again.");
 }
 

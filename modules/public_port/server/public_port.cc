@@ -142,8 +142,12 @@ absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup
   for (const auto& limit : kLimitSettings)
     options_.limits.*limit.value = static_cast<size_t>(settings.Number(limit.name));
   if (const Setting& pages = settings.Find("public-pages"); !pages.value.empty()) {
-    const absl::Status read = PublicPages::Read(pages.value, options_.pages);
-    if (!read.ok()) return BadSetting(pages, std::string(read.message()));
+    absl::Status read = PublicPages::Read(pages.value, options_.pages);
+    // That is how a folder looks before its file system is mounted.
+    if (read.ok() && options_.pages.empty() && !options_.fallback.empty())
+      read = absl::UnavailableError(pages.value + " has no pages, so public-fallback names none");
+    if (!read.ok())
+      return absl::Status(read.code(), BadSetting(pages, std::string(read.message())).message());
   }
   if (const auto why = MistakeIn(options_); !why.empty()) return absl::InvalidArgumentError(why);
   return ConfigureUsers(settings, setup.registry, options_.users);

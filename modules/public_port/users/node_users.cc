@@ -84,7 +84,9 @@ absl::Status NodeUsers::LoadFile(const char* what, const std::string& path,
   const auto text = ReadFile(path);
   if (!text.ok()) return text.status();
   if (host_ != nullptr) files_.emplace_back(*host_, what, path, *text, take_named);
-  return take_named(*text);
+  absl::Status taken = take_named(*text);
+  // A file is empty while it is being copied.
+  return !taken.ok() && text->empty() ? absl::UnavailableError(taken.message()) : taken;
 }
 
 void NodeUsers::AddStatus(StatusOfNode& status) const {

@@ -68,14 +68,13 @@ absl::Status PublicPages::Read(const std::string& directory, Files& files) try {
       return absl::InvalidArgumentError(
           absl::StrCat(path, " is a link out of the pages: copy the file"));
     std::ifstream file(path, std::ios::binary);
-    if (!file) return absl::InvalidArgumentError(absl::StrCat("cannot read ", path));
+    if (!file) return absl::UnavailableError(absl::StrCat("cannot read ", path));
     files[at->path().lexically_relative(directory)].assign(std::istreambuf_iterator<char>(file),
                                                            {});
   }
   return absl::OkStatus();
 } catch (const std::filesystem::filesystem_error& e) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("cannot read ", directory, ": ", e.code().message()));
+  return absl::UnavailableError(absl::StrCat("cannot read ", directory, ": ", e.code().message()));
 }
 
 PublicPages::PublicPages(const PublicPortOptions& options) : options_(options) {

@@ -84,17 +84,17 @@ TEST_F(InterceptProcessTest, ANodeAsksForTokensAndWritesSpans) {
                              HasSubstr("{\"stringValue\":\"Greeter/world\"}")));
 }
 
-TEST_F(InterceptProcessTest, FilesThatAreNotRightEndTheNodeWithCode2) {
+TEST_F(InterceptProcessTest, WrongFilesEndTheNodeWithCode2AndMissingOnesWithCode1) {
   const std::string hello = std::string(TROUPE_HELLO) + " ";
   EXPECT_THAT(OutputOf(hello + "--permissions /nowhere.toml"),
               AllOf(HasSubstr("cannot read /nowhere.toml"), HasSubstr("(setting permissions)"),
-                    HasSubstr("code 2")));
+                    HasSubstr("code 1")));
   EXPECT_THAT(OutputOf(hello + "--permissions " + File("bad.toml", "[[principal]]\nname = 'x'\n")),
               AllOf(HasSubstr("bad.toml line 1: the token of principal x has 0 bytes"),
                     HasSubstr("(setting permissions)"), HasSubstr("code 2")));
   EXPECT_THAT(OutputOf(hello + "--trace /nowhere/spans"),
               AllOf(HasSubstr("cannot write spans to /nowhere/spans"), HasSubstr("(setting trace)"),
-                    HasSubstr("code 2")));
+                    HasSubstr("code 1")));
 }
 
 }  // namespace
