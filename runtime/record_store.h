@@ -85,6 +85,9 @@ class RecordStore : public RecordReader {
   virtual kj::Promise<void> Clear(Host& host) = 0;
 
   virtual DiskRoom room() = 0;  // Does not block. May be outdated by kRoomLook.
+  // Likewise, returns how many more bytes the disk may take until room() is kLow, or UINT64_MAX if
+  // that is not known.
+  virtual uint64_t room_bytes() const { return UINT64_MAX; }
   // Returns the first DataLoss error that any read or write has met, or OK.
   virtual absl::Status damage() const = 0;
 

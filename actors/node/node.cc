@@ -319,7 +319,7 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
       disk_(machine.record_store() == nullptr ? nullptr
                                               : std::make_unique<NodeDisk>(machine, options_.disk)),
       workers_(machine, registry_, options_),
-      listener_(machine, workers_, registry_, extensions_),
+      listener_(*this, machine, workers_, registry_, extensions_),
       membership_(std::make_unique<Membership>(machine, options_.membership,
                                                static_cast<Membership::Watcher&>(*this))),
       troubles_(machine, disk_.get(), workers_, listener_),
@@ -747,6 +747,11 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     checkup.setMemoryMax(workers_.memory().limit_bytes());
     checkup.setDiskFree(figures.disk_free);
     checkup.setDiskSize(figures.disk_size);
+    checkup.setDiskReserve(figures.disk_free - figures.disk_room);
+    checkup.setDiskIsLow(troubles_.disk_figures().refuses_growth);
+    checkup.setMemoryIsFull(workers_.memory().level() >= MemoryLevel::kFull);
+    checkup.setIsStranded(membership_->IsStranded());
+    checkup.setRecentKills(figures.recent_kills);
     if (figures.certificates_end != absl::InfiniteFuture()) {
       checkup.setCertificatesEnd(absl::ToUnixSeconds(figures.certificates_end));
     }

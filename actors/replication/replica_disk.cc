@@ -236,7 +236,7 @@ void ReplicaDisk::Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owne
   if (!std::exchange(swept_, true)) Release({}, store);
   for (const ActorId& actor : std::exchange(released_, {})) {
     if (Shadows(actor) || IsShardsOwn(actor)) continue;
-    if (IsColdRow(actor) || !in_use(OwnerOf(actor))) store.Evict(actor);
+    if (IsColdRow(actor) || !in_use(actor)) store.Evict(actor);
   }
 }
 

@@ -110,8 +110,8 @@ class ReplicaDisk {
   // Notes that these entries may no longer be in use, so that the next Evict() looks at them.
   void Release(const IdRange& range, const ActorStore& store);
   // If the store is large, removes the released entries from it, unless they are shadowed or belong
-  // to the shard itself. Of an actor for which `in_use` returns true, only cold rows are removed.
-  void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use);
+  // to the shard itself. Entries for which `in_use` returns true stay, unless they are cold rows.
+  void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView entry)> in_use);
 
   ChangeList& changes() { return changes_; }
   // The last batch that the replica has on disk.

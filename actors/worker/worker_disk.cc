@@ -2,8 +2,24 @@
 
 #include "troupe/actors/replication/write_ahead_log.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+namespace {
+
+// A trip to the disk's thread ends when it has read this much. Its other reads take the next one.
+constexpr size_t kReadTripBytes = 4 << 20;
+
+// Returns how long the next trip must wait after one that has read `bytes`. While memory is low,
+// large actors must not come from the disk faster than they may run, and leave again (P3.26).
+absl::Duration PauseAfterReads(const MemoryBudget& budget, size_t bytes) {
+  if (budget.level() == MemoryLevel::kEnough || bytes < kReadTripBytes / 4) return {};
+  const double paces =
+      4.0 * static_cast<double>(bytes) / static_cast<double>(budget.CopiedBytesMax() + 1);
+  return std::min(WorkerMemory::kPace * paces, absl::Milliseconds(500));
+}
+
+}  // namespace
 
 WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written, OnFlushed flushed)
     : self_(self), written_(kj::mv(written)), flushed_(kj::mv(flushed)) {
@@ -136,7 +152,8 @@ void WorkerDisk::Report(const std::vector<Receipt>& receipts) {
 // ---- Reading
 
 void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
-  auto& waiting = (read.bytes_max == SIZE_MAX ? short_reads_ : long_reads_).waiting;
+  const bool is_short = read.bytes_max == SIZE_MAX || read.usually_short;
+  auto& waiting = (is_short ? short_reads_ : long_reads_).waiting;
   const auto place = read.urgent ? waiting.begin() : waiting.end();
   waiting.insert(place, {shard, std::move(read), kj::mv(then)});
   ++open_reads_;
@@ -145,9 +162,10 @@ void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
 
 void WorkerDisk::BeginReads(ReadQueue& queue) {
   struct Job {
-    ShardRecords shard_records;
+    ShardId shard;
     DiskRead read;
     ReadImages result = {};
+    bool done = false;
   };
   for (; queue.free_threads > 0 && !queue.waiting.empty(); --queue.free_threads) {
     const auto jobs =
@@ -155,18 +173,39 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
     std::vector<OnRead> callers;
     for (; !queue.waiting.empty() && jobs->size() < queue.at_once; queue.waiting.pop_front()) {
       WaitingRead& next = queue.waiting.front();
-      jobs->push_back({ShardRecords(next.shard), std::move(next.read)});
+      jobs->push_back({next.shard, std::move(next.read)});
       callers.push_back(kj::mv(next.then));
     }
     auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
-      for (Job& job : *jobs) job.result = job.shard_records.Read(*records, job.read);
+      size_t bytes = 0;
+      for (Job& job : *jobs) {
+        if (bytes >= kReadTripBytes) break;
+        job.result = ShardRecords(job.shard).Read(*records, job.read);
+        job.done = true;
+        bytes += job.result.images.bytes().size();
+      }
     }));
     const auto began = reads_began_.insert(reads_began_.end(), self_.Now() - self_.stalled);
     self_.tasks.add(done.then([this, &queue, jobs, began, callers = std::move(callers)]() mutable {
       reads_began_.erase(began);
+      for (; !jobs->back().done; jobs->pop_back(), callers.pop_back()) {
+        Job& left = jobs->back();
+        queue.waiting.push_front({left.shard, std::move(left.read), kj::mv(callers.back())});
+      }
       open_reads_ -= callers.size();
-      ++queue.free_threads;
-      BeginReads(queue);
+      size_t bytes = 0;
+      for (const Job& job : *jobs) bytes += job.result.images.bytes().size();
+      self_.memory.OnTaken(bytes);
+      const auto go_on = [this, &queue] {
+        ++queue.free_threads;
+        BeginReads(queue);
+      };
+      const absl::Duration pause = PauseAfterReads(self_.memory.budget(), bytes);
+      if (&queue == &short_reads_ && pause > absl::ZeroDuration()) {
+        self_.tasks.add(self_.host.timer().afterDelay(ToKj(pause)).then(go_on));
+      } else {
+        go_on();
+      }
       for (size_t i = 0; i < callers.size(); ++i) {
         KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { callers[i]((*jobs)[i].result); }))
           self_.host.log().Error("what was read from the disk could not be used",

@@ -302,6 +302,7 @@ DiskRoom RecordFiles::LookAtRoom() {
                     std::min(kCheckpointRoomBytes, free.disk_bytes / kCheckpointRoomShare);
   // Each checkpoint frees the room of the log, which would otherwise let the answer flap.
   if (room_ != DiskRoom::kEnough) needed += needed / 4;
+  room_bytes_ = free.usable_bytes - std::min(free.usable_bytes, needed);
   room_ = free.usable_bytes == 0        ? DiskRoom::kFull
           : free.usable_bytes <= needed ? DiskRoom::kLow
                                         : DiskRoom::kEnough;

@@ -63,6 +63,7 @@ class RecordFiles {
   // Returns how much room the disk has. While that is little, begins to compact the store if
   // records were erased, because only that frees their room. Call it regularly.
   DiskRoom LookAtRoom();
+  uint64_t room_bytes() const { return room_bytes_; }  // As of LookAtRoom(). For any thread.
 
   // Makes running scans stop at their next record.
   void EndScans() { scans_end_ = true; }
@@ -87,6 +88,7 @@ class RecordFiles {
   std::atomic<bool> read_only_ = false;  // The disk was too full to open the store for writing.
   bool must_resume_ = false;             // RocksDB has stopped for lack of room.
   DiskRoom room_ = DiskRoom::kEnough;
+  std::atomic<uint64_t> room_bytes_ = UINT64_MAX;
   bool has_erasures_ = true;  // Since the last compaction began. An earlier process may have some.
   std::thread compaction_;
   std::atomic<bool> compaction_ends_ = false;

@@ -106,6 +106,8 @@ std::shared_ptr<RecordReader> RocksRecordStore::Snapshot() {
 
 absl::Status RocksRecordStore::damage() const { return files_->damage(); }
 
+uint64_t RocksRecordStore::room_bytes() const { return files_->room_bytes(); }
+
 void RocksRecordStore::Run() {
   SetThreadName("records");
   while (const std::shared_ptr<Job> job = TakeJob()) {

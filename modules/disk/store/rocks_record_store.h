@@ -47,6 +47,7 @@ class RocksRecordStore final : public RecordStore {
                     size_t bytes_max = SIZE_MAX) override;
   std::shared_ptr<RecordReader> Snapshot() override;
   DiskRoom room() override { return room_; }
+  uint64_t room_bytes() const override;
   absl::Status damage() const override;
 
  private:
