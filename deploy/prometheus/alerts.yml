@@ -8,6 +8,59 @@ groups:
       - record: troupe:newest
         expr: troupe_cluster_map_version == on(cluster) group_left() max by(cluster) (troupe_cluster_map_version)
 
+      # Whether each node could be scraped. If your job has another name, write that here, so that
+      # nodes also count that have not answered for a day, or never.
+      - record: troupe:up
+        expr: up{job="troupe"} or (up and on(job, instance) last_over_time(troupe_build_info[1d]))
+
+      # Only nodes that have joined report a cluster map. A cluster whose targets have vanished, as
+      # from DNS, is missed for a day.
+      - alert: TroupeClusterDown
+        expr: count by(cluster) (last_over_time(troupe:up[1d])) unless on(cluster) troupe_cluster_map_version
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of cluster {{ $labels.cluster }} serves, or none can be scraped"
+
+      - alert: TroupeNoTargets
+        expr: absent(troupe:up)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus knows no node of troupe, so no other alert can fire"
+
+      # TroupeClusterDown says it if all nodes fail.
+      - alert: TroupeScrapeFails
+        expr: troupe:up == 0 and on(cluster) troupe_cluster_map_version
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped, so its own alerts cannot fire"
+
+      - alert: TroupeNodeNotJoined
+        expr: troupe_node_joined == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but has not joined its cluster: its log says why"
+
+      # Nodes with a data directory count their kills. One loss of power costs each node one process,
+      # and is no pattern. The last values stand in while a node is dead.
+      - alert: TroupeNodesKilled
+        expr: |
+          sum by(cluster) (last_over_time(troupe_recent_kills[5m])) >= 3
+          and max by(cluster) (last_over_time(troupe_recent_kills[5m])) >= 2
+        labels: { severity: warning }
+        annotations:
+          summary: "Nodes of cluster {{ $labels.cluster }} were killed {{ $value }} times in the last hour: `troupe status` names them"
+
+      # This sees any kind of end, but only of the processes that have lived to be scraped.
+      - alert: TroupeNodeRestarts
+        expr: changes(process_start_time_seconds[30m]) >= 3 and on(job, instance) troupe:up
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} was started again {{ $value }} times in 30 minutes"
+
       # An update or a reboot is over earlier. Use the time of --rebuild-after.
       - alert: TroupeNodeDown
         expr: max by(cluster) (troupe_cluster_nodes{state="down"} and on(instance) troupe:newest) > 0
@@ -122,7 +175,6 @@ groups:
         annotations:
           summary: "{{ $labels.what }} keeps failing in cluster {{ $labels.cluster }} ({{ $value }} of them): see `troupe status`"
 
-      # For a backup each night, which may take some hours. A node without replicas knows of no backup.
       - alert: TroupeClusterHeld
         expr: troupe_cluster_held == 1
         for: 15m
@@ -130,6 +182,7 @@ groups:
         annotations:
           summary: "The cluster of {{ $labels.instance }} was restored, and refuses writes until it is released"
 
+      # For a backup each night, which may take some hours. A node without replicas knows of no backup.
       - alert: TroupeBackupOld
         expr: time() - (max by(cluster) (troupe_last_backup_timestamp_seconds) > 0) > 30 * 3600
         for: 5m
@@ -202,13 +255,16 @@ groups:
         annotations:
           summary: "The memory of {{ $labels.instance }} is full"
           description: "Calls that make actors grow are refused. Erase actors, add nodes, or give the nodes more memory."
+      # A node keeps up to 640 MiB free to rewrite its files, which is much of a small disk. The room
+      # rises and falls with each checkpoint, so its lowest value counts.
       - alert: TroupeDiskNearlyFull
-        expr: troupe_disk_free_bytes < 0.1 * troupe_disk_size_bytes
-        for: 5m
+        expr: |
+          min_over_time(troupe_disk_room_bytes[5m]) < 0.1 * troupe_disk_size_bytes
+          or min_over_time(troupe_disk_room_bytes[5m]) < clamp_max(0.2 * troupe_disk_size_bytes, 2^30)
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: "When it is full, calls to durable actors fail. Free some space."
+          summary: "The disk of {{ $labels.instance }} has room for only {{ $value | humanize1024 }}B more"
+          description: "Soon its actors cannot grow. Erase actors, add nodes, or enlarge the disk."
       - alert: TroupeDiskFull
         expr: troupe_disk_refuses_growth == 1
         labels: {severity: critical}

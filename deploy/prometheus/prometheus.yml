@@ -8,6 +8,7 @@ scrape_configs:
     static_configs:
       - targets: ["10.0.0.1:7100", "10.0.0.2:7100", "10.0.0.3:7100"]
         labels: { cluster: troupe }
-    # For nodes with certificates (--certs), use those of a client:
+    # For nodes with certificates (--certs), use those of a client. The certificates of all nodes
+    # have the name troupe-node, and not their addresses.
     # scheme: https
-    # tls_config: { ca_file: client/ca.crt, cert_file: client/tls.crt, key_file: client/tls.key }
+    # tls_config: { server_name: troupe-node, ca_file: client/ca.crt, cert_file: client/tls.crt, key_file: client/tls.key }

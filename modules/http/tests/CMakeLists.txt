@@ -8,7 +8,8 @@ troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-h
 find_program(TROUPE_prometheus prometheus)
 find_program(TROUPE_promtool promtool)
 if(TROUPE_prometheus AND TROUPE_promtool)
-  troupe_script_test(http_prometheus_test prometheus_test.sh troupe-counter ${PROJECT_SOURCE_DIR})
+  troupe_script_test(http_prometheus_test prometheus_test.sh troupe-counter troupe
+    ${PROJECT_SOURCE_DIR} TIMEOUT 240)
 else()
   message(STATUS "The test of deploy/prometheus is left out: there is no prometheus")
 endif()
