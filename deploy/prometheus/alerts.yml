@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has only {{ $value }} nodes up, and may stop with the next failure"
 
+      - alert: TroupeNodeSlow
+        expr: max by(cluster, peer, cause) (troupe_peer_slow) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.peer }} is much slower than the other nodes, because of its {{ $labels.cause }}"
+
       - alert: TroupeActorsUnreachable
         expr: max by(cluster) (troupe_cluster_shards_without_primary and on(instance) troupe:newest) > 0
         labels: { severity: critical }

@@ -211,6 +211,11 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_one_way_calls_failed_total", "counter",
             "One-way calls and messages of topics that have failed, also with declared errors.",
             static_cast<double>(sum.told_failures));
+    out.Begin("troupe_peer_slow", "gauge",
+              "1 for each other node that this node finds much slower than the rest. The cause is "
+              "disk, network, processor or load.");
+    for (const auto& [peer, slowness] : sum.slow)
+      out.Add({{"peer", peer}, {"cause", NameOf(slowness.cause)}}, 1);
     out.Add("troupe_shards_stalled", "gauge",
             "Shards of this node that keep calls waiting, or are closed for a restore.",
             static_cast<double>(sum.stalled.size()));
