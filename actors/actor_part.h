@@ -64,6 +64,9 @@ class ActorPart {
   // Called at the end of a turn that has called Erase(). Delete all rows here. The head row is
   // deleted anyway.
   virtual void OnErase() {}
+  // Returns how many cold rows (rows.h) the table has, with the changes of the running turn. An
+  // erasure needs memory for each, so troupe limits their number.
+  virtual size_t CountColdRows() const { return 0; }
 
   // Only modules in troupe's own tree can override this, because DeepPart is private.
   virtual DeepPart* deep() { return nullptr; }

@@ -136,6 +136,15 @@ void Activation::Load(const StoredActor* stored) {
   if (replay_.pending() || kept_.wakes_at_once()) RunReadySoon();
 }
 
+void Activation::OnLoadedAfterAll() {
+  self_.shard.OnSuspended(self_.id, false);
+  Parts().SetFit();
+  Parts().Load();
+  kept_.AnnounceWake();
+  KeepLooking();
+  RunReadySoon();
+}
+
 ActorParts& Activation::Parts() {
   if (parts_ == nullptr) {
     ActorParts::Owner& owner = *this;

@@ -87,6 +87,8 @@ class Activation final : private ActorTurns,
   // Loads the actor's data that the shard has stored. `stored` is null if the shard has no data of
   // the actor. Must be called before any call is delivered.
   void Load(const StoredActor* stored);
+  // Called when the store has the rows that did not fit into memory at first. The actor then runs.
+  void OnLoadedAfterAll();
 
   const ActorId& id() const { return self_.id; }
   const ActorType& type() const { return self_.type; }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,13 @@ struct NextBatch {
   std::map<ActorId, ActorChange> staged;
   size_t bytes = 0;     // The estimated size of the batch.
   uint64_t number = 1;  // The number of the newest batch that has an actor, which may be this one.
+};
+
+// An actor whose rows the shard has given up loading (docs/protocol.md P3.29).
+struct UnloadedActor {
+  size_t read_bytes = 0;  // It needs more memory than this.
+  // The ids of all its rows. They are listed only when an erasure has arrived.
+  std::optional<std::vector<uint64_t>> rows = std::nullopt;
 };
 
 class ActivationShard {
@@ -99,6 +107,11 @@ class ActivationShard {
   // Returns a text that names an in-sync replica whose memory has reached `level`. Empty if none
   // has.
   virtual std::string WhyNoMemory(MemoryLevel level) const = 0;
+  // Returns the smallest memory budget among the in-sync replicas of a durable shard. Returns 0 if
+  // none has a budget, or if the shard is memory-only, and so never has to load an actor.
+  virtual uint64_t SmallestBudgetBytes() const = 0;
+  // Returns null unless the actor's rows are not in the store, because they do not fit into memory.
+  virtual const UnloadedActor* FindUnloaded(const ActorId& actor) const = 0;
 
   virtual bool MayChange() const = 0;  // Returns true if work that nobody waits for may begin now.
 

@@ -163,6 +163,7 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   if (has_caller)
     CheckStorageQuota(self_, kept_, growth + static_cast<int64_t>(GrowthByLetters(*kept_.turn)));
   if (memory.MayRefuse(MemoryLevel::kFull)) admit(growth);
+  if (with_rows) CheckSizeOfActor(self_, kept_);
   // The other replicas report their memory only when they have the change. Until then, further
   // turns must not grow without a limit, so count this growth toward the pace of copies. It takes
   // memory four times: in the object, in the store, and in the frames for two followers.

@@ -53,6 +53,12 @@ ActorParts::~ActorParts() {
 
 void ActorParts::Load() {
   const auto load = [this] {
+    if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id)) {
+      Throw(Failed(absl::StrCat(
+          "it needs more than the ", unloaded->read_bytes >> 20, " MiB of memory that node ",
+          self.worker.node(), " has free for it: give the nodes more memory, or erase the actor")));
+    }
+    row_limits.OnLoaded(self, kept.Rows());
     kept.savepoint = Savepoint::Load(kept.Rows());
     const TableSet held = kept.savepoint == nullptr ? 0 : SetOf(kept.savepoint->holder);
     ForEachTable(kept.agenda->tables | held, [this](TableId table) {
@@ -80,6 +86,10 @@ void ActorParts::SetUnfit(const kj::Exception& why) {
 }
 
 void ActorParts::DeleteStoredRows() {
+  if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id)) {
+    for (const uint64_t id : unloaded->rows.value()) kept.Rows().DeleteUnread(id);
+    return;
+  }
   self.shard.store().Scan(IdRange::RowsOf(self.id), [&](const ActorId& id, const StoredActor&) {
     kept.Rows().Set(RowId::Decode(id)->id, nullptr);
     return true;
@@ -118,6 +128,14 @@ bool ActorParts::HasOpenWork() {
     if (RunHook(ask) != nullptr) has_work = true;
   });
   return has_work;
+}
+
+size_t ActorParts::CountColdRows() {
+  size_t rows = 0;
+  ForEachTable(kept.Rows().tables(), [&](TableId table) {
+    (void)RunHook([&] { rows += Part(table, "its module", "a module").CountColdRows(); });
+  });
+  return rows;
 }
 
 std::string ActorParts::FindUnknownField(const UnknownFields& unknown) const {
@@ -186,6 +204,9 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
     return refuse(
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
+  // The shard lists the rows before it delivers an erasure. One that came another way must not run.
+  if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id); unloaded && !unloaded->rows)
+    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", unfit_)));
   const bool urgent = HasFlag(header, kUrgent);
   // An urgent call about a claim that the actor does not have need not wait for the running turn.
   auto* holder = urgent && kept.open() ? dynamic_cast<Holder*>(part) : nullptr;
@@ -405,7 +426,8 @@ void ActorParts::Commit() {
   // Calls for parts are checked for room when they arrive, so only Wake() needs a check here.
   if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
     self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
-    const std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
+    std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
+    if (why.empty()) why = row_limits.WhyNoGrowth(*this, RowLimits::kForAllTurns);
     if (!why.empty()) Throw(Overloaded(why, ErrorCode::kMemoryFull));
   }
   kept.rows->Save();

@@ -19,6 +19,7 @@
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
+#include "troupe/actors/activation/row_limits.h"
 #include "troupe/actors/calls/part_method.h"
 
 namespace troupe {
@@ -44,6 +45,7 @@ class ActorParts final : public ActorAccess {
   CallOrigins& origins;
 
   ClaimWaits claim_waits;  // Valid while the actor has a savepoint.
+  RowLimits row_limits;
 
   ActorParts(ActorSelf& self, KeptState& kept, CallAnswers& calls, Mailbox& mailbox,
              CallOrigins& origins, Owner& owner)
@@ -57,12 +59,13 @@ class ActorParts final : public ActorAccess {
 
   // Reads the savepoint, and checks that the program has the modules of the actor's rows.
   void Load();
-  // An actor is *unfit* if it has data that this program cannot read. It then refuses all calls but
-  // an erasure. Returns the reason, or an empty string if the actor is fit.
+  // An actor is *unfit* if it has data that this program cannot read, or that do not fit into
+  // memory. It then refuses all calls but an erasure. Returns the reason, or an empty string if the
+  // actor is fit.
   const std::string& unfit() const { return unfit_; }
   void SetUnfit(const kj::Exception& why);
-  // Deletes all rows that the store has of the actor. An erasure needs this if the actor is unfit,
-  // because it then has no parts that could find their rows.
+  // Deletes all rows that the shard knows of the actor. An erasure needs this if the actor is
+  // unfit, because it then has no parts that could find their rows.
   void DeleteStoredRows();
   void SetFit() { unfit_.clear(); }
   // Makes the part if necessary. Returns null if the program has no module with this table.
@@ -77,6 +80,7 @@ class ActorParts final : public ActorAccess {
   bool busy() const;                                                 // See DeepPart::busy().
   bool HasOpenWork();                                                // See ActorPart.
   std::string FindUnknownField(const UnknownFields& unknown) const;  // See ActorPart.
+  size_t CountColdRows();                                            // Of all parts.
 
   // ---- Calls for parts
   // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
@@ -64,11 +65,28 @@ std::string WhyNoRoomForCall(const ActorSelf& self, const KeptState& kept) {
 }
 
 std::unique_ptr<kj::Exception> WhyTurnIsPutOff(const ActorSelf& self, const KeptState& kept) {
-  if (!self.worker.memory().HasOvergrown(MethodOfTurn(self, *kept.turn))) return nullptr;
+  WorkerMemory& memory = self.worker.memory();
+  const WorkerMemory::Code method = MethodOfTurn(self, *kept.turn);
+  const bool overgrown = memory.HasOvergrown(method);
+  const bool oversized = self.parts != nullptr && memory.HasOversized(method);
+  if (!overgrown && !oversized) return nullptr;
   if (kept.begun != nullptr) return nullptr;  // A replay may have had its effect already.
-  const std::string why = self.shard.WhyNoMemory(MemoryLevel::kOverfull);
+  std::string why = overgrown ? self.shard.WhyNoMemory(MemoryLevel::kOverfull) : "";
+  if (why.empty() && oversized) why = self.parts->row_limits.WhyTooLarge(*self.parts);
   if (why.empty()) return nullptr;
   return std::make_unique<kj::Exception>(NoMemoryForTurn(self, " is put off", why));
+}
+
+void CheckSizeOfActor(const ActorSelf& self, const KeptState& kept) {
+  if (self.parts == nullptr || !kept.open()) return;
+  const Turn& turn = *kept.turn;
+  const bool leaves_no_trace =
+      turn.kind == TurnKind::kCall && !turn.unattended && !kept.has_effects();
+  const std::string why = self.parts->row_limits.WhyNoGrowth(
+      *self.parts, leaves_no_trace ? RowLimits::kForCalls : RowLimits::kForAllTurns);
+  if (why.empty()) return;
+  if (kept.has_effects()) return self.worker.memory().NoteOversize(MethodOfTurn(self, turn));
+  Throw(NoMemoryForTurn(self, " has been undone", why));
 }
 
 void CheckGrowth(const ActorSelf& self, const KeptState& kept, int64_t growth_bytes) {

@@ -36,6 +36,10 @@ std::unique_ptr<kj::Exception> WhyTurnIsPutOff(const ActorSelf& self, const Kept
 // OVERLOADED if the turn must be undone.
 void CheckGrowth(const ActorSelf& self, const KeptState& kept, int64_t growth_bytes);
 
+// Called before the unsaved rows of the open turn are saved. Throws OVERLOADED if the turn must be
+// undone, because they make the actor too large (row_limits.h).
+void CheckSizeOfActor(const ActorSelf& self, const KeptState& kept);
+
 // Makes one actor wait before it loads or saves its state, if the actors of its worker have just
 // copied too much (WorkerMemory::WaitToCopy()). While there is enough memory, only growth counts
 // toward that limit, and ActorObject::Save() reports it.

@@ -47,6 +47,7 @@ struct DiskRead {
   size_t bytes_max = SIZE_MAX;  // The image that reaches this size is the last.
   bool versions_only = false;   // Leaves out states and books.
   bool urgent = false;          // The whole shard waits for it.
+  bool usually_short = false;   // It seldom reaches `bytes_max`, so it does not wait for scans.
   // If set, the read continues after the ranges with the list of changes, from this id on. Only
   // that part counts for `bytes_max`.
   std::optional<ActorId> list_from = std::nullopt;

@@ -266,7 +266,8 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   const bool refers = needed && held != nullptr && IsWorthADelta(replica_, actor, *held->state);
   std::optional<std::string> patch;
   if (change.removed) {
-    if (held == nullptr && !(replica_.store.partial() && IsColdRow(actor))) return;
+    // A row may be deleted although it was never read from the disk (P3.29).
+    if (held == nullptr && !(replica_.store.partial() && actor.type == kRowType)) return;
     update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
   } else if (held != nullptr) {
     update.kind = ActorUpdate::Kind::kDelta;

@@ -15,12 +15,23 @@ void Empty(std::string& buffer) {
   if (buffer.capacity() > kKeptBytesMax) buffer.shrink_to_fit();
 }
 
+// The head of another version may be shorter or longer. `head` is then made to look like our own.
+bool TakeFrameHead(std::string_view& in, FrameHead& head) {
+  uint16_t size = 0;
+  if (std::string_view first = in; !TakeFlat(first, size)) return false;
+  if (size == sizeof head) [[likely]]
+    return TakeFlat(in, head);
+  std::string_view other;
+  if (size < offsetof(FrameHead, memory_limit_bytes) || !TakeBytes(in, size, other)) return false;
+  other.copy(reinterpret_cast<char*>(&head), sizeof head);
+  head.head_bytes = sizeof head;
+  return true;
+}
+
 }  // namespace
 
 ReplicaFrame::ReplicaFrame(std::string_view bytes) {
-  std::string_view later_fields;
-  const bool well_formed = TakeFlat(bytes, head_) && head_.head_bytes >= sizeof head_ &&
-                           TakeBytes(bytes, head_.head_bytes - sizeof head_, later_fields) &&
+  const bool well_formed = TakeFrameHead(bytes, head_) &&
                            TakeBytes(bytes, head_.message_bytes, messages_) &&
                            TakeBytes(bytes, head_.batch_bytes, batches_) &&
                            TakeBytes(bytes, head_.exceptions * sizeof(uint32_t), exceptions_);

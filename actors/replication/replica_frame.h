@@ -33,8 +33,8 @@ struct FrameHead {
   uint8_t worker = 0;
   uint8_t memory = 0;   // A MemoryLevel (P3.26).
   uint8_t no_room = 0;  // Its disk is full.
-  // These four are a HealthReport (P3.25).
-  uint8_t late = 0;
+  // These four, and those at the end of the head, are a HealthReport (P3.25).
+  uint8_t late = 0;  // `late_micros` is above 50 ms.
   uint8_t your_disk = 0;
   uint8_t your_network = 0;
   uint32_t write_micros = 0;
@@ -52,6 +52,14 @@ struct FrameHead {
   uint64_t taken = 0;
   // In an answer: the durable batches that were taken from the frames up to this one are on disk.
   uint64_t written = 0;
+
+  // ---- The head of 1.0.0-rc.1 ends here. What a sender lacks of the rest reads as 0.
+  uint64_t memory_limit_bytes = 0;  // The budget of the sender, or 0 if it has none (P3.26).
+  // The rest of the HealthReport.
+  uint32_t late_micros = 0;
+  uint8_t busy_percent = 0;
+  uint8_t comparable = 0;
+  uint16_t unused = 0;
 };
 
 // For in-sync replicas, and for learners that have their snapshot. A replica applies batches in

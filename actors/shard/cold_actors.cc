@@ -1,10 +1,39 @@
 #include "troupe/actors/shard/cold_actors.h"
+#include "troupe/runtime/backoff.h"
 
 #include <kj/debug.h>
+#include <algorithm>
 
 #include <utility>
 
 namespace troupe {
+namespace {
+
+// The first part is the whole of nearly every actor. It asks no budget, and many are read at once.
+constexpr size_t kFirstPartBytes = 128 << 10;
+constexpr size_t kLaterPartBytes = 1 << 20;
+// Loads stop just before the memory is exhausted, which would refuse the calls of other actors.
+constexpr uint64_t kLoadsUpToPercent = 88;
+// An actor within this share of the budget is loaded in any case, so that it can be read and
+// shrunk.
+constexpr uint64_t kSmallActorShare = 64;
+// How long a load waits for room. Idle objects leave the memory within that time.
+constexpr absl::Duration kLoadWaitsForRoom = absl::Seconds(3);
+// After a load was given up, the next attempt needs this pause, and a sixteenth of the budget more
+// room. Without more room, the pause is kPausesWithoutRoom times as long.
+constexpr Backoff kLoadPause{absl::Seconds(1), absl::Minutes(1)};
+constexpr int kPausesWithoutRoom = 60;
+
+// Removes what a read has covered that has stopped before `rest`.
+void DropReadRanges(std::vector<IdRange>& ranges, const ActorId& rest) {
+  auto last = std::ranges::find_if(
+      ranges, [&rest](const IdRange& range) { return range.first < rest && rest <= range.end; });
+  KJ_REQUIRE(last != ranges.end(), "a read has ended outside of its ranges");
+  last->first = rest;
+  ranges.erase(ranges.begin(), rest == last->end ? last + 1 : last);
+}
+
+}  // namespace
 
 void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
   if (!store_.partial() || read.ranges.empty()) return then(IdRange().end);
@@ -15,46 +44,187 @@ void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then
 
 void ColdActors::ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then) {
   const auto open = reads_.insert(reads_.end(), {nullptr, kj::mv(then)});
-  open->pending = begin_(std::move(read), [this, open](absl::Time, const ReadImages& done, auto&) {
-    auto go_on = kj::mv(open->then);
-    reads_.erase(open);
-    go_on(done);
-  });
+  open->pending =
+      owner_.BeginRead(std::move(read), [this, open](absl::Time, const ReadImages& done, auto&) {
+        auto go_on = kj::mv(open->then);
+        reads_.erase(open);
+        go_on(done);
+      });
 }
 
 void ColdActors::Load(const ActorId& actor, kj::Function<void()> then) {
   const auto [load, is_new] = loads_.try_emplace(actor);
-  load->second.push_back(kj::mv(then));
+  load->second.callbacks.push_back(kj::mv(then));
   if (!is_new) return;
+  if (unloaded_.contains(actor) && store_.Has(actor)) return EndLoad(actor);
+  unloaded_.erase(actor);  // Without its state in the store, it is not active.
+  LoadStateAndRows(actor);
+}
+
+void ColdActors::LoadStateAndRows(const ActorId& actor) {
   if (store_.FindWithTombstones(actor) != nullptr) return LoadRows(actor);
   Read({{IdRange::Only(actor)}}, [this, actor](const ActorId&) { LoadRows(actor); });
 }
 
 void ColdActors::LoadRows(const ActorId& actor) {
   const StoredActor* stored = store_.Find(actor);
-  if (stored == nullptr) return EndLoad(actor);
-  Read({index_.RangesOf(actor, stored->books)}, [this, actor](const ActorId&) { EndLoad(actor); });
+  if (stored != nullptr && store_.partial())
+    loads_.at(actor).unread = index_.RangesOf(actor, stored->books);
+  GoOn(actor);
 }
 
-// Runs the callbacks that wait for the actor. A callback may add further ones or call Clear(), so
-// the loop looks the actor up again after each.
+// The parts fit together, because the actor does not run meanwhile, and its rows are not evicted.
+void ColdActors::GoOn(const ActorId& actor) {
+  Loading& load = loads_.at(actor);
+  if (load.unread.empty()) {
+    if (unloaded_.erase(actor) > 0) owner_.OnLoadedAfterAll(actor);
+    return EndLoad(actor);
+  }
+  switch (Judge(load)) {
+    case NextPart::kRead:
+      return ReadPart(actor, load);
+    case NextPart::kWait:
+      return waiting_.push_back(actor);
+    case NextPart::kGiveUp:
+      GiveUp(actor, load);
+      return EndLoad(actor);
+  }
+}
+
+uint64_t ColdActors::FreeBytes() const {
+  const MemoryBudget& budget = memory_.budget();
+  if (budget.limit_bytes() == 0) return UINT64_MAX;
+  const uint64_t most = budget.limit_bytes() / 100 * kLoadsUpToPercent;
+  return most - std::min(most, budget.used_bytes());
+}
+
+ColdActors::NextPart ColdActors::Judge(Loading& load) {
+  MemoryBudget& budget = memory_.budget();
+  if (load.read_bytes == 0 || budget.level() == MemoryLevel::kEnough) return NextPart::kRead;
+  const bool has_room = FreeBytes() > 0;
+  const bool is_small = load.read_bytes < std::max<uint64_t>(kLaterPartBytes, budget.limit_bytes() /
+                                                                                  kSmallActorShare);
+  if (is_small && has_room) return NextPart::kRead;
+  if (load.permit == nullptr) load.permit = budget.TakeLoadPermit();
+  if (load.permit == nullptr) return NextPart::kWait;
+  if (is_small || has_room) return NextPart::kRead;
+  load.gives_up = std::min(load.gives_up, clock_.Now() + kLoadWaitsForRoom);
+  return clock_.Now() < load.gives_up ? NextPart::kWait : NextPart::kGiveUp;
+}
+
+void ColdActors::ReadPart(const ActorId& actor, const Loading& load) {
+  const bool is_first = load.read_bytes == 0;
+  DiskRead part{.ranges = load.unread,
+                .bytes_max = is_first ? kFirstPartBytes : kLaterPartBytes,
+                .usually_short = is_first};
+  ReadImagesOf(std::move(part), [this, actor](const ReadImages& read) {
+    Loading& loading = loads_.at(actor);
+    loading.read_bytes += read.images.bytes().size();
+    memory_.OnTaken(read.images.bytes().size());
+    if (read.rest && !loading.unread.empty()) {
+      DropReadRanges(loading.unread, *read.rest);
+    } else {
+      loading.unread.clear();
+    }
+    GoOn(actor);
+  });
+}
+
+void ColdActors::GiveUp(const ActorId& actor, const Loading& load) {
+  const auto [at, is_first] = unloaded_.try_emplace(actor);
+  Unloaded& unloaded = at->second;
+  unloaded.read_bytes = load.read_bytes;
+  unloaded.since = clock_.Now();
+  unloaded.pause = is_first ? kLoadPause.min : kLoadPause.Next(unloaded.pause);
+  unloaded.is_tried = false;
+  owner_.ReleaseRows(IdRange::RowsOf(actor));
+}
+
+// Runs the callbacks that wait for the actor. A callback may add further ones, or call ListRows()
+// or Clear(), so the loop looks the actor up again after each.
 void ColdActors::EndLoad(const ActorId& actor) {
+  loads_.at(actor).done = true;
   // If a callback throws, the others are dropped. That sends their calls back to their callers,
   // which retry them.
-  KJ_ON_SCOPE_FAILURE(loads_.erase(actor));
-  for (auto load = loads_.find(actor); load != loads_.end(); load = loads_.find(actor)) {
-    if (load->second.empty()) return (void)loads_.erase(load);
-    auto then = kj::mv(load->second.front());
-    load->second.pop_front();
+  KJ_ON_SCOPE_FAILURE({
+    if (const auto load = loads_.find(actor); load != loads_.end() && load->second.done)
+      loads_.erase(load);
+  });
+  for (auto load = loads_.find(actor); load != loads_.end() && load->second.done;
+       load = loads_.find(actor)) {
+    auto& callbacks = load->second.callbacks;
+    if (callbacks.empty()) return (void)loads_.erase(load);
+    auto then = kj::mv(callbacks.front());
+    callbacks.pop_front();
     then();
+  }
+}
+
+void ColdActors::Tick() {
+  for (const ActorId& actor : std::exchange(waiting_, {})) {
+    if (loads_.contains(actor)) GoOn(actor);  // A callback of another may have called Clear().
+  }
+  std::vector<ActorId> due;
+  for (const auto& [actor, unloaded] : unloaded_) {
+    const bool has_more_room =
+        FreeBytes() > unloaded.read_bytes + memory_.budget().limit_bytes() / 16;
+    const absl::Duration pause = unloaded.pause * (has_more_room ? 1 : kPausesWithoutRoom);
+    if (clock_.Now() >= unloaded.since + pause && !IsLoading(actor)) due.push_back(actor);
+  }
+  for (const ActorId& actor : due) {
+    const auto unloaded = unloaded_.find(actor);
+    if (unloaded == unloaded_.end() || !loads_.try_emplace(actor).second) continue;
+    unloaded->second.is_tried = true;
+    LoadStateAndRows(actor);
   }
 }
 
 void ColdActors::Clear() {
   reads_.clear();
-  for (auto& [actor, waiting] : std::exchange(loads_, {})) {
-    while (!waiting.empty()) waiting.pop_front();  // Sends their calls back in order.
+  waiting_.clear();
+  unloaded_.clear();
+  for (auto& [actor, load] : std::exchange(loads_, {})) {
+    while (!load.callbacks.empty()) load.callbacks.pop_front();  // Sends their calls back in order.
   }
+}
+
+// ---- Unloaded actors
+
+bool ColdActors::NeedsNoMemory(ActorView entry) const {
+  if (unloaded_.empty() || entry.type != kRowType) return false;
+  const auto unloaded = unloaded_.find(OwnerOf(entry));
+  return unloaded != unloaded_.end() && !unloaded->second.is_tried;
+}
+
+void ColdActors::ListRows(const ActorId& actor, kj::Function<void()> then) {
+  Loading& load = loads_[actor];
+  load.callbacks.push_front(kj::mv(then));
+  load.done = false;
+  load.permit = nullptr;
+  ListFrom(actor, IdRange::RowsOf(actor).first, {});
+}
+
+// Each part is evicted as soon as the ids of its rows are noted.
+void ColdActors::ListFrom(const ActorId& actor, const ActorId& first, std::vector<uint64_t> rows) {
+  const IdRange rest{first, IdRange::RowsOf(actor).end};
+  ReadImagesOf({{rest}, kLaterPartBytes},
+               [this, actor, rest, rows = std::move(rows)](const ReadImages& read) mutable {
+                 store_.Scan({rest.first, read.rest.value_or(rest.end)},
+                             [&rows](const ActorId& row, const StoredActor& stored) {
+                               if (!stored.tombstone()) rows.push_back(RowId::Decode(row)->id);
+                               return true;
+                             });
+                 if (read.rest) return ListFrom(actor, *read.rest, std::move(rows));
+                 if (const auto unloaded = unloaded_.find(actor); unloaded != unloaded_.end())
+                   unloaded->second.rows = std::move(rows);
+                 EndLoad(actor);
+               });
+}
+
+void ColdActors::OnErased(const ActorId& actor) {
+  if (unloaded_.erase(actor) == 0) return;
+  // An attempt that is under way must not be given up, because the actor may now run.
+  if (const auto load = loads_.find(actor); load != loads_.end()) load->second.unread.clear();
 }
 
 }  // namespace troupe

@@ -157,6 +157,22 @@ void LocalShard::OnDiskDone() {
   if (!replica_.steady()) owner_.Touch(shard_);
 }
 
+void LocalShard::OnLoadedAfterAll(const ActorId& actor) {
+  if (Activation* activation = activations_.Find(actor)) activation->OnLoadedAfterAll();
+}
+
+uint64_t LocalShard::SmallestBudgetBytes() const {
+  if (!storage_.durable()) return 0;
+  const WorkerMemory& memory = owner_.memory();
+  uint64_t smallest = 0;
+  for (const ReplicaId replica : replica_.view().entry.isr) {
+    const uint64_t bytes =
+        replica == self_ ? memory.budget().limit_bytes() : memory.LimitOf(replica);
+    if (bytes != 0 && (smallest == 0 || bytes < smallest)) smallest = bytes;
+  }
+  return smallest;
+}
+
 void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
   if (!storage_.durable()) return;
   replica_.SetNoRoom(now, no_room);
@@ -221,7 +237,7 @@ void LocalShard::CheckDeadlines(absl::Time now) {
 
 absl::Time LocalShard::NextWork(absl::Time now) const {
   const bool starts_or_moves = restoring() || (replica_.epoch() != 0 && !admitting_);
-  if (starts_or_moves || storage_.waits_for_disk() || !parked_.calls.empty()) return now;
+  if (starts_or_moves || storage_.has_postponed_work() || !parked_.calls.empty()) return now;
   const absl::Time next =
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                 activations_.NextLook(), newer_program_.next_try(),
@@ -713,7 +729,10 @@ void LocalShard::RunInShard(kj::Own<InboundCall> call) {
         AnswerWhenSafe(kj::mv(call), std::move(results));
       });
     case kStateMethod:
-      return Activate(actor, [call = kj::mv(call)](Activation& callee) mutable {
+      return Activate(actor, [this, call = kj::mv(call)](Activation& callee) mutable {
+        // Only its rows can tell whether the state has changes that may still be undone.
+        if (FindUnloaded(callee.id()) != nullptr)
+          return call->Finish(Overloaded(callee.WhySuspended(), ErrorCode::kMemoryFull));
         callee.DeliverAskState(kj::mv(call));
       });
     default:
@@ -766,8 +785,21 @@ void LocalShard::GiveWhenLoaded(kj::Own<InboundCall> call) {
 }
 
 void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee) {
+  if (IsErase(call->header()) && ListsRowsFirst(call)) return;
   owner_.Trace(call);
   if (!callee.Deliver(now, call)) SendBack(*call, kHeldForRepair);
+}
+
+// Returns true, and takes the call, if its actor is too large to load. No module can then find its
+// rows, so the erasure needs a list of them.
+bool LocalShard::ListsRowsFirst(kj::Own<InboundCall>& erasure) {
+  const ActorId actor = erasure->header().actor;
+  const UnloadedActor* unloaded = FindUnloaded(actor);
+  if (unloaded == nullptr || unloaded->rows) return false;
+  storage_.cold().ListRows(actor, [this, actor, erasure = kj::mv(erasure)]() mutable {
+    Give(host_.clock().Now(), kj::mv(erasure), Activate(actor, *registry_.Find(actor.type)));
+  });
+  return true;
 }
 
 // The module that has entered the method runs it in its part of this shard. If it has no such part,
@@ -798,6 +830,7 @@ void LocalShard::SendBack(InboundCall& call, std::string why) {
 // The actor's bugs are forgiven only once the erasure is safe. Otherwise a failover could bring
 // back the state that has caused them, and the next primary would run it.
 void LocalShard::OnErased(const ActorId& actor) {
+  storage_.cold().OnErased(actor);
   activations_.SetSuspended(actor, false);
   const auto commands = owner_.quarantine().Resume(actor);
   if (!commands || owner_.quarantine().WhyNotResume(host_.clock().Now(), actor)) return;

@@ -194,6 +194,7 @@ class LocalShard final : private ActorSource,
   // Implements ShardStorage::Owner.
   void OnRestored() override { OnMap(owner_.map()); }
   void OnDiskDone() override;
+  void OnLoadedAfterAll(const ActorId& actor) override;
   // Implements Waker::Owner.
   void OnWakeEnded() override {
     if (channels_ != nullptr) owner_.DeliverSoon(shard_);
@@ -245,6 +246,10 @@ class LocalShard final : private ActorSource,
   ReadTicket StartRead() override;
   std::string WhyNoRoom() const override {
     return storage_.durable() ? replica_.WhyNoRoom() : std::string();
+  }
+  uint64_t SmallestBudgetBytes() const override;
+  const UnloadedActor* FindUnloaded(const ActorId& actor) const override {
+    return storage_.cold().FindUnloaded(actor);
   }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
@@ -299,6 +304,7 @@ class LocalShard final : private ActorSource,
   void Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
   void GiveWhenLoaded(kj::Own<InboundCall> call);
+  bool ListsRowsFirst(kj::Own<InboundCall>& erasure);
   void RunInShard(kj::Own<InboundCall> call);
   void GiveToModule(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);

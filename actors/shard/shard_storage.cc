@@ -26,9 +26,7 @@ ShardStorage::ShardStorage(Clock& clock, ActivationWorker& worker, ShardDisk& di
       next_batch_(next_batch),
       durable_(options.durable),
       index_(worker.registry()),
-      cold_(replica.store(), index_, [this](DiskRead read, PendingRead::Then then) {
-        return BeginRead(std::move(read), std::move(then));
-      }) {
+      cold_(*this, clock, worker.memory(), replica.store(), index_) {
   if (!durable_) return;
   auto begin = [this](RestoredReplica&& restored) { Begin(std::move(restored)); };
   restore_ = disk.Restore(replica.shard(), kj::mv(begin)).eagerlyEvaluate(nullptr);
@@ -90,6 +88,7 @@ void ShardStorage::Checkpoint(absl::Time now) {
 
 void ShardStorage::Tick(absl::Time now) {
   if (!durable_ || restoring_) return;
+  cold_.Tick();
   Evict();
   waits_to_tidy_ = now >= next_tidy_ && disk_.WritesManyImages();
   if (now < next_tidy_ || waits_to_tidy_) return;
@@ -125,7 +124,8 @@ void ShardStorage::Start(std::function<void()> then) {
     const auto count = [left, end] {
       if (--*left == 0) end();
     };
-    for (const ActorId& actor : actors) cold_.Load(actor, [count] { count(); });
+    for (const ActorId& actor : actors)
+      IsAtHand(actor) ? count() : cold_.Load(actor, [count] { count(); });
     count();
   });
 }
@@ -152,7 +152,8 @@ void ShardStorage::ReleaseAll() {
 // change with the actor's entries in the store, so nothing is evicted before that batch is made.
 void ShardStorage::Evict() {
   if (starting_ || !next_batch_.staged.empty()) return;
-  replica_.Evict([this](ActorView owner) { return IsInUse(owner); });
+  replica_.Evict(
+      [this](ActorView entry) { return IsInUse(OwnerOf(entry)) && !cold_.NeedsNoMemory(entry); });
 }
 
 }  // namespace troupe

@@ -37,7 +37,7 @@ class ShardDisk {
   ~ShardDisk() = default;
 };
 
-class ShardStorage {
+class ShardStorage final : private ColdActors::Owner {
  public:
   class Owner {
    public:
@@ -45,6 +45,7 @@ class ShardStorage {
     virtual void Do(absl::FunctionRef<void(ReplicaEffects&)> step) = 0;
     virtual void OnRestored() = 0;  // The replica has its data, and can take a cluster map.
     virtual void OnDiskDone() = 0;  // The replica has learned that a read or write has ended.
+    virtual void OnLoadedAfterAll(const ActorId& actor) = 0;  // See ColdActors.
 
    protected:
     ~Owner() = default;
@@ -72,8 +73,8 @@ class ShardStorage {
     durable_ ? index_.Add(replica_.store(), source, take) : source(take);
   }
   void Tick(absl::Time now);
-  // True if the last Tick() has postponed work because the disk was busy.
-  bool waits_for_disk() const { return waits_to_tidy_; }
+  // True if work has been postponed to the next Tick(), because of the disk or the memory.
+  bool has_postponed_work() const { return waits_to_tidy_ || cold_.waits_for_memory(); }
 
   // ---- The actors in the memory of a primary
 
@@ -103,7 +104,11 @@ class ShardStorage {
 
  private:
   void Begin(RestoredReplica restored);
-  OwnedRead BeginRead(DiskRead read, PendingRead::Then then);
+  // Implements ColdActors::Owner.
+  OwnedRead BeginRead(DiskRead read, PendingRead::Then then) override;
+  void ReleaseRows(const IdRange& rows) override { replica_.Release(rows); }
+  void OnLoadedAfterAll(const ActorId& actor) override { owner_.OnLoadedAfterAll(actor); }
+
   void OnRead(uint64_t number, const ReadImages& read);
   void Evict();
 

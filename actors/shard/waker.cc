@@ -1,4 +1,5 @@
 #include "troupe/actors/shard/waker.h"
+#include "troupe/actors/shard/wake_window.h"
 
 #include <algorithm>
 #include <utility>
@@ -23,7 +24,20 @@ constexpr size_t kShortQueue = 8;
 constexpr absl::Duration kOneAtLeastEvery = absl::Seconds(1);  // So that no limit starves a shard.
 constexpr absl::Duration kSetBack = absl::Seconds(1);  // Smaller steps of the clock are ignored.
 
+// Counts in the window until it is destroyed.
+struct WakeInWindow {
+  WakeInWindow(std::shared_ptr<WakeWindow> of, absl::Time now, ShardId shard)
+      : window(std::move(of)), wake(window->Begin(now, shard)) {}
+  ~WakeInWindow() { window->End(wake); }
+  KJ_DISALLOW_COPY(WakeInWindow);
+
+  const std::shared_ptr<WakeWindow> window;
+  const WakeWindow::Wake wake;
+};
+
 }  // namespace
+
+OpenWakes::OpenWakes() : window_(std::make_shared<WakeWindow>()) {}
 
 Waker::Waker(Owner& owner, ActivationShard& shard, const Activations& activations,
              ShardStorage& storage, const ShardDisk& disk, const OpenWakes& of_worker)
@@ -67,8 +81,13 @@ size_t Waker::Allow() {
   if (now < refused_ + kRefusalCounts)
     limit(kShortQueue, worker_.slice().waiting() + disk_.open_reads());
   if (most == 0 && now < allowed_ + kOneAtLeastEvery) return 0;
-  allowed_ = now;
-  return std::max<size_t>(most, 1);
+  // The time of the timer stands still during a tick.
+  const int64_t tick =
+      (shard_.host().timer().now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS;
+  most = std::min(std::max<size_t>(most, 1),
+                  of_worker_.window()->Allow(now, tick, shard_.shard_id(), allowed_));
+  if (most > 0) allowed_ = now;
+  return most;
 }
 
 bool Waker::MayWakeForLetter(ActorView target) const {
@@ -80,15 +99,21 @@ bool Waker::MayWakeForLetter(ActorView target) const {
 
 void Waker::Begin(const ActorId& actor, OpenWakes::By cause, kj::Function<void(Activation&)> wake) {
   const std::pair tokens(of_shard_.Add(cause), of_worker_.Add(cause));
-  owner_.Activate(actor, [this, wake = kj::mv(wake), tokens](Activation& woken) mutable {
+  std::shared_ptr<WakeInWindow> timed;
+  if (cause == OpenWakes::kShard)
+    timed = std::make_shared<WakeInWindow>(of_worker_.window(), clock_.Now(), shard_.shard_id());
+  owner_.Activate(actor, [this, wake = kj::mv(wake), tokens, timed](Activation& woken) mutable {
     wake(woken);
     // On a busy worker, the actor's turn waits for a time slice. Wait in the same queue, behind it.
     auto has_run = kj::evalLater([&slice = worker_.slice()]() -> kj::Promise<void> {
       return slice.saturated() ? slice.NextLook(TurnSlice::Actor::kHasRun) : kj::READY_NOW;
     });
-    ends_.add(has_run.then([this, tokens] {
-      shard_.Hold({shard_.next_batch.number}, [this, tokens](bool safe) {
-        if (safe) owner_.OnWakeEnded();
+    ends_.add(has_run.then([this, tokens, timed] {
+      shard_.Hold({shard_.next_batch.number}, [this, tokens, timed](bool safe) {
+        if (!safe) return;
+        const auto medium = storage_.durable() ? StorageMedium::kDisk : StorageMedium::kMemory;
+        if (timed != nullptr) timed->window->OnSafe(clock_.Now(), timed->wake, medium);
+        owner_.OnWakeEnded();
       });
     }));
   });

@@ -4,9 +4,9 @@
 //
 // Millions of actors may be due at the same time. If all were activated at once, they would fill
 // the memory, and calls would wait behind them. So only a limited number of wakes may be *open* on
-// a worker. A wake is open until its actor has been read from the disk, has had its turn on the
-// event loop, and the replicas have its change. If the actor's method waits for something, the wake
-// does not wait with it.
+// a worker, and fewer while they delay the calls (wake_window.h). A wake is open until its actor
+// has been read from the disk, has had its turn on the event loop, and the replicas have its
+// change. If the actor's method waits for something, the wake does not wait with it.
 //
 // Used on one event loop only.
 #pragma once
@@ -20,18 +20,23 @@
 
 namespace troupe {
 
+class WakeWindow;
+
 // Counts open wakes. A wake is open until all copies of the token from Add() are destroyed, so a
 // wake that is dropped anywhere stops counting. Tokens may outlive this object.
 class OpenWakes {
  public:
+  OpenWakes();
   // Wakes for letters have their own count, so that neither kind can starve the other.
   enum By : uint8_t { kShard, kLetter };
   std::shared_ptr<void> Add(By by) const {
     return std::make_shared<std::shared_ptr<bool>>(all_[by]);
   }
   size_t count(By by) const { return static_cast<size_t>(all_[by].use_count() - 1); }
+  const std::shared_ptr<WakeWindow>& window() const { return window_; }  // For the kind kShard.
 
  private:
+  const std::shared_ptr<WakeWindow> window_;
   const std::shared_ptr<bool> all_[2] = {std::make_shared<bool>(), std::make_shared<bool>()};
 };
 

@@ -77,6 +77,11 @@ void ActorRows::Set(uint64_t id, Row row, Trust trust) {
   ++writes_;
 }
 
+void ActorRows::DeleteUnread(uint64_t id) {
+  unsaved_.Set(id, nullptr);
+  ++writes_;
+}
+
 Rows::Room ActorRows::CheckRoom() const {
   if (unsaved_.bytes() >= kTurnRowBytesMax) return Rows::Room::kTurnIsFull;
   return saved_.bytes() < kWaitingRowBytesMax ? Rows::Room::kEnough : Rows::Room::kTooManyWait;
@@ -88,8 +93,28 @@ int64_t ActorRows::UnsavedGrowth() const {
   return static_cast<int64_t>(unsaved_.bytes()) - static_cast<int64_t>(before);
 }
 
+int64_t ActorRows::WeightOf(uint64_t id, const Row& row) {
+  constexpr int64_t kEntryBytes = 300;  // For its entries in the store and in known_.
+  const bool counts = row != nullptr && SetOf(TableOfRow(id)) > SetOf(kSavepointTable);
+  return counts ? std::ssize(*row) + kEntryBytes : 0;
+}
+
+int64_t ActorRows::UnsavedWeight() const {
+  int64_t weight = 0;
+  for (const auto& [id, row] : unsaved_.list())
+    weight += WeightOf(id, row) - WeightOf(id, Saved(id));
+  return weight;
+}
+
+size_t ActorRows::UnsavedNewColdRows() const {
+  return static_cast<size_t>(std::ranges::count_if(unsaved_.list(), [this](const auto& change) {
+    return IsColdRow(change.first) && change.second != nullptr && Saved(change.first) == nullptr;
+  }));
+}
+
 void ActorRows::Save() {
   news_ |= !unsaved_.empty();
+  saved_weight_ += UnsavedWeight();
   for (const auto& [id, row] : unsaved_.list()) {
     saved_.Set(id, row);
     Know(id, {row});

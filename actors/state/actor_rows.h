@@ -39,6 +39,8 @@ class ActorRows {
   // A null `row` deletes the row. With kUnchecked, Read() checks the row once it is saved, as it
   // does a row from the store.
   void Set(uint64_t id, Row row, Trust trust = Trust::kChecked);
+  // Deletes a row that exists, although the store may have it only on disk.
+  void DeleteUnread(uint64_t id);
   Rows::Room CheckRoom() const;
 
   // Returns true if this is a cold row that must be fetched from the disk before it is read
@@ -58,6 +60,12 @@ class ActorRows {
   TableSet tables() const { return tables_; }  // The tables whose head row is saved.
   const RowChanges& unsaved() const { return unsaved_; }
   int64_t UnsavedGrowth() const;  // By how many bytes Save() would make all rows larger.
+  // The *weight* of a row is about the memory that it takes while its actor is active. Cold rows
+  // and the rows of a savepoint have none.
+  static int64_t WeightOf(uint64_t id, const Row& row);
+  int64_t UnsavedWeight() const;  // How much weight Save() would add. May be negative.
+  int64_t saved_weight() const { return saved_weight_; }  // What all calls of Save() have added.
+  size_t UnsavedNewColdRows() const;
   const RowChanges& saved() const { return saved_; }  // What TakeChanges() would return.
   uint64_t writes() const { return writes_; }  // Rises whenever the turn's view of a row changes.
   // Returns true if Save() has saved anything since the last call.
@@ -81,6 +89,7 @@ class ActorRows {
   absl::flat_hash_map<uint64_t, Known> known_;
   size_t forget_at_ = 0;   // The size of known_ at which ForgetDeleted() is due.
   size_t cold_bytes_ = 0;  // The growth of the cold rows in known_ since they were last forgotten.
+  int64_t saved_weight_ = 0;
   uint64_t writes_ = 0;
   bool news_ = false;
 };

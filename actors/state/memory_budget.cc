@@ -142,6 +142,11 @@ size_t MemoryBudget::HeldCallBytesMax(size_t call_bytes) const {
   return call_bytes <= kSmallCallBytes ? most : most / 2;
 }
 
+std::shared_ptr<void> MemoryBudget::TakeLoadPermit() {
+  if (load_permit_taken_.exchange(true)) return nullptr;
+  return {&load_permit_taken_, [](std::atomic<bool>* taken) { *taken = false; }};
+}
+
 std::optional<absl::Time> WorkerMemory::WaitToCopy(absl::Time now, size_t bytes) {
   if (budget_.limit_bytes() == 0 || copied_bytes_ + bytes == 0) return std::nullopt;
   if (now >= pace_ends_) {
@@ -167,7 +172,8 @@ std::vector<uint64_t> WorkerMemory::OverdrawnOwners(absl::Time now) {
   return owners;
 }
 
-void WorkerMemory::SetLevelOf(Boot node, MemoryLevel level) {
+void WorkerMemory::SetLevelOf(Boot node, MemoryLevel level, uint64_t limit_bytes) {
+  limit_bytes == 0 ? (void)limits_.erase(node) : (void)(limits_[node] = limit_bytes);
   if (level < MemoryLevel::kFull) {
     others_.erase(node);
   } else {
@@ -176,6 +182,11 @@ void WorkerMemory::SetLevelOf(Boot node, MemoryLevel level) {
   highest_other_ = MemoryLevel::kEnough;
   for (const auto& [other, its_level] : others_)
     highest_other_ = std::max(highest_other_, its_level);
+}
+
+uint64_t WorkerMemory::LimitOf(Boot node) const {
+  const auto it = limits_.find(node);
+  return it == limits_.end() ? 0 : it->second;
 }
 
 MemoryLevel WorkerMemory::LevelOf(Boot node) const {

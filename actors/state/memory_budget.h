@@ -71,6 +71,10 @@ class MemoryBudget {
   // Returns the highest quota of one account in the AnswerQuotas of a worker: a quarter of the
   // limit, divided among the workers.
   size_t AnswerQuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
+  // While memory is low, a node loads only one large actor at a time, or several might fill the
+  // memory together, and none be complete (P3.29). Returns null if another load has the permit,
+  // which it gives back by dropping the result.
+  std::shared_ptr<void> TakeLoadPermit();
   PeerBuffers::Room& buffers() { return buffers_; }
   StorageQuotas& storage_quotas() { return *storage_quotas_; }
 
@@ -85,6 +89,7 @@ class MemoryBudget {
   std::atomic<uint64_t> reusable_ = 0;  // Resident, but free when Look() last checked.
   std::atomic<MemoryLevel> level_ = MemoryLevel::kEnough;
   std::atomic<MemoryLevel> peak_ = MemoryLevel::kEnough;
+  std::atomic<bool> load_permit_taken_ = false;
   absl::Time next_limit_ = absl::InfinitePast();
   absl::Time next_tidying_ = absl::InfinitePast();
   PeerBuffers::Room buffers_;
@@ -113,9 +118,10 @@ class WorkerMemory {
   MemoryBudget& budget() const { return budget_; }
   MemoryLevel level() const { return budget_.level(); }
 
-  // The level that another node has last reported.
-  void SetLevelOf(Boot node, MemoryLevel level);
+  // The level and the limit that another node has last reported. The limit 0 stands for none.
+  void SetLevelOf(Boot node, MemoryLevel level, uint64_t limit_bytes = 0);
   MemoryLevel LevelOf(Boot node) const;
+  uint64_t LimitOf(Boot node) const;
   // Returns true if this node or any other one has reached `level`.
   bool AnyAt(MemoryLevel level) const { return std::max(budget_.level(), highest_other_) >= level; }
   // Returns true if a disk that is nearly full refuses the same growth as memory at `level` does.
@@ -139,6 +145,10 @@ class WorkerMemory {
     if (!overgrown_.empty() && !MayRefuse(MemoryLevel::kOverfull)) overgrown_.clear();
     return overgrown_.contains(code);
   }
+  // The same for those that have grown an actor beyond its own limit (activation/row_limits.h).
+  // They are not forgotten, because their runs are refused only at actors that are that large.
+  void NoteOversize(Code code) { oversizing_.insert(code); }
+  bool HasOversized(Code code) const { return oversizing_.contains(code); }
 
   // Remembers an owner that is over its storage quota, and has grown an actor in a turn that could
   // not be refused. OverdrawnOwners() returns those that are still over it, for ten minutes. The
@@ -153,7 +163,8 @@ class WorkerMemory {
   size_t unmeasured_bytes_ = 0;
   size_t copied_bytes_ = 0;
   absl::Time pace_ends_ = absl::InfinitePast();
-  std::set<Code> overgrown_;
+  std::set<Code> overgrown_, oversizing_;
+  std::map<Boot, uint64_t> limits_;
   std::map<std::pair<StorageMedium, uint64_t>, absl::Time> overdrawn_;  // Until when.
   std::map<Boot, MemoryLevel> others_;  // Only nodes whose memory is at least full.
   MemoryLevel highest_other_ = MemoryLevel::kEnough;

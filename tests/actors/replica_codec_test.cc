@@ -121,6 +121,17 @@ TEST(ReplicaCodec, SkipsTheFieldsThatALaterVersionHasAddedToTheHeadOfAFrame) {
   EXPECT_EQ(ReplicaFrame(longer).exceptions(), ReplicaFrame(known).exceptions());
 }
 
+TEST(ReplicaCodec, ReadsTheShorterHeadOfTheFirstRelease) {
+  constexpr uint16_t kReleasedBytes = 56;
+  const std::string known = SomeFrame();
+  FrameHead head = ReplicaFrame(known).head();
+  head.head_bytes = kReleasedBytes;
+  const std::string shorter =
+      ReplicaFrame::Join(head, "").substr(0, kReleasedBytes) + known.substr(sizeof head);
+  EXPECT_EQ(Describe(ReplicaFrame(shorter)), Describe(ReplicaFrame(known)));
+  EXPECT_EQ(ReplicaFrame(shorter).head().memory_limit_bytes, 0u);
+}
+
 TEST(ReplicaCodec, RefusesKindsItDoesNotKnow) {
   EXPECT_FALSE(Carry({.body = Ack{.sync = static_cast<SyncState>(9)}}));
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <climits>
 #include <tuple>
 #include <utility>
 
@@ -67,6 +68,19 @@ void DeletePageAndChildren(Rows pages, uint64_t number, std::optional<int> level
       DeletePageAndChildren(pages, page.child(i), page.level() - 1);
     }
   }
+}
+
+// Counts no leaves below a page that is damaged, or whose level is not below `above`.
+size_t CountLeavesBelow(Rows pages, uint64_t number, int above) {
+  Row bytes = pages.Read(number);
+  if (bytes == nullptr) return 0;
+  const MapPage page(std::move(bytes));
+  if (page.level() == 0 || page.level() >= above) return 0;
+  if (page.level() == 1) return page.size();
+  size_t leaves = 0;
+  for (size_t i = 0; i < page.size(); ++i)
+    leaves += CountLeavesBelow(pages, page.child(i), page.level());
+  return leaves;
 }
 
 PageTree::Error DamagedPage(uint64_t number) {
@@ -331,6 +345,18 @@ void PageTree::Clear() {
     DeletePageAndChildren(pages_, root_);
     size_ = 0;
   });
+}
+
+size_t PageTree::CountColdLeaves(Rows pages) {
+  Row bytes = pages.Read(kHeadRow);
+  if (bytes == nullptr) return 0;
+  const MapPage head(std::move(bytes));
+  size_t leaves = 0;
+  for (size_t i = 1; i < head.size(); ++i) {
+    const ListedMap map(head.at(i).value);
+    if (map.types.starts_with(kDiskMapCode)) leaves += CountLeavesBelow(pages, map.root, INT_MAX);
+  }
+  return leaves;
 }
 
 void PageTree::ClearAll(Rows pages) {

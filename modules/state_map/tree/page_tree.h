@@ -65,6 +65,9 @@ class PageTree {
   // Returns the highest `value_fields` since the map was last empty. Never throws.
   static uint32_t ValueFieldsOf(Rows pages, std::string_view name);
 
+  // Returns about how many leaves all DiskMaps of the actor have. Reads none, and never throws.
+  static size_t CountColdLeaves(Rows pages);
+
   // Deletes all maps of the actor. Never throws, so that a damaged actor can be erased.
   static void ClearAll(Rows pages);
 

@@ -20,6 +20,7 @@ Rows PagesOf(ActorAccess& actor) { return actor.rows(StateMaps::kTable, MapPage:
 struct MapsPart final : ActorPart {
   explicit MapsPart(ActorAccess& actor) : type(actor.type()), pages(PagesOf(actor)) {}
   void OnErase() override { PageTree::ClearAll(pages); }
+  size_t CountColdRows() const override { return PageTree::CountColdLeaves(pages); }
   // The values cannot all be read before the actor runs, and a method must not stop halfway. So
   // this goes by who has written them.
   std::string FindUnknownField(const UnknownFields& unknown) const override {
