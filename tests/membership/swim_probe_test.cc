@@ -441,6 +441,12 @@ TEST_F(SwimProbe, OfWhoIsHeardOnlyOnItsLinkSaysThatDatagramsAreLost) {
     Run(absl::Milliseconds(50));
   }
   EXPECT_THAT(Noticed(Kind::kNoDatagrams), testing::Contains("a"));
+  int in_a_row = 0;
+  for (const SwimNotice& notice : notices) {
+    if (notice.kind != Kind::kNoDatagrams) continue;
+    EXPECT_EQ(notice.in_a_row, ++in_a_row);
+  }
+  EXPECT_GT(in_a_row, 2);
   EXPECT_EQ(StateOf("a"), MemberState::kAlive);
 }
 

@@ -10,6 +10,7 @@ namespace troupe {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 class SilenceTest : public ClusterFixture {
  protected:
@@ -97,6 +98,16 @@ TEST_P(SilenceTest, OfAllConnectionsIsToldForAWhile) {
   EXPECT_THAT(NoticeOf("a"), HasSubstr("connections stopped carrying anything and were replaced"));
   cluster_->Run(absl::Seconds(11));
   EXPECT_EQ(NoticeOf("a"), "") << "one incident that is over is not the cause of the next wait";
+}
+
+TEST_P(SilenceTest, OfSomeDatagramsIsNotTakenForAClosedPort) {
+  Start({"a", "b", "c"});
+  cluster_->world().SetDefaultLink({.loss = 0.1});
+  for (int second = 0; second < 60; ++second) {
+    cluster_->Run(absl::Seconds(1));
+    for (const std::string& name : cluster_->names())
+      ASSERT_THAT(cluster_->node(name).membership().LinkTroubles(), Not(HasSubstr("UDP")));
+  }
 }
 
 TEST_P(SilenceTest, OfOneDirectionToo) { EXPECT_LT(LongestGap(All(), SimWays::kOne), 2.0); }

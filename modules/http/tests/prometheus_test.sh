@@ -146,6 +146,12 @@ fires TroupeClusterDown
 page 0 metrics | promtool check metrics
 await 403 curl -sk -o /dev/null -w '%{http_code}' "https://$host:${ports[0]}/metrics"
 
+# Without certificates, they are kept from web pages as those of a member are.
+"$node" --listen "$host:21015" --join "$host:21016" --log-level error 2>"$folder/plain.log" &
+await 'troupe_node_joined 0' curl -s "$host:21015/metrics"
+await 503 curl -s -o /dev/null -w '%{http_code}' -H 'Host: shop.example' "$host:21015/metrics"
+kill "$!"
+
 start 1
 start 2
 await '"9"' query 'sum(troupe_cluster_nodes{state="up"})'
