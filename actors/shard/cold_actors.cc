@@ -76,7 +76,8 @@ void ColdActors::LoadRows(const ActorId& actor) {
 // The parts fit together, because the actor does not run meanwhile, and its rows are not evicted.
 void ColdActors::GoOn(const ActorId& actor) {
   Loading& load = loads_.at(actor);
-  if (load.unread.empty()) {
+  // An actor that may run has all its rows, and must not lose them by a load that is given up.
+  if (load.unread.empty() || (!unloaded_.contains(actor) && owner_.IsActive(actor))) {
     if (unloaded_.erase(actor) > 0) owner_.OnLoadedAfterAll(actor);
     return EndLoad(actor);
   }
@@ -121,7 +122,7 @@ void ColdActors::ReadPart(const ActorId& actor, const Loading& load) {
     Loading& loading = loads_.at(actor);
     loading.read_bytes += read.images.bytes().size();
     memory_.OnTaken(read.images.bytes().size());
-    if (read.rest && !loading.unread.empty()) {
+    if (read.rest) {
       DropReadRanges(loading.unread, *read.rest);
     } else {
       loading.unread.clear();
@@ -219,12 +220,6 @@ void ColdActors::ListFrom(const ActorId& actor, const ActorId& first, std::vecto
                    unloaded->second.rows = std::move(rows);
                  EndLoad(actor);
                });
-}
-
-void ColdActors::OnErased(const ActorId& actor) {
-  if (unloaded_.erase(actor) == 0) return;
-  // An attempt that is under way must not be given up, because the actor may now run.
-  if (const auto load = loads_.find(actor); load != loads_.end()) load->second.unread.clear();
 }
 
 }  // namespace troupe

@@ -31,6 +31,7 @@ class ColdActors {
   class Owner {
    public:
     virtual OwnedRead BeginRead(DiskRead read, PendingRead::Then then) = 0;
+    virtual bool IsActive(ActorView actor) const = 0;
     virtual void ReleaseRows(const IdRange& rows) = 0;  // NeedsNoMemory() has become true for them.
     virtual void OnLoadedAfterAll(const ActorId& actor) = 0;  // It is no longer unloaded.
 
@@ -47,8 +48,7 @@ class ColdActors {
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
   // Passes the images that were read to `then`, which never runs at once.
   void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);
-  // Reads an actor with its rows. The callbacks for one actor run in order. The actor must not be
-  // active, unless it IsLoading().
+  // Reads an actor with its rows. The callbacks for one actor run in order.
   void Load(const ActorId& actor, kj::Function<void()> then);
   bool IsLoading(ActorView actor) const { return loads_.contains(actor); }
   size_t loading() const { return loads_.size(); }
@@ -68,7 +68,7 @@ class ColdActors {
   // Sets UnloadedActor::rows, and then calls `then`, ahead of the callbacks that wait for the
   // actor. No read for the actor may be under way.
   void ListRows(const ActorId& actor, kj::Function<void()> then);
-  void OnErased(const ActorId& actor);
+  void OnErased(const ActorId& actor) { unloaded_.erase(actor); }
 
  private:
   struct OpenRead {

@@ -124,8 +124,7 @@ void ShardStorage::Start(std::function<void()> then) {
     const auto count = [left, end] {
       if (--*left == 0) end();
     };
-    for (const ActorId& actor : actors)
-      IsAtHand(actor) ? count() : cold_.Load(actor, [count] { count(); });
+    for (const ActorId& actor : actors) cold_.Load(actor, [count] { count(); });
     count();
   });
 }

@@ -106,6 +106,7 @@ class ShardStorage final : private ColdActors::Owner {
   void Begin(RestoredReplica restored);
   // Implements ColdActors::Owner.
   OwnedRead BeginRead(DiskRead read, PendingRead::Then then) override;
+  bool IsActive(ActorView actor) const override { return activations_.Find(actor) != nullptr; }
   void ReleaseRows(const IdRange& rows) override { replica_.Release(rows); }
   void OnLoadedAfterAll(const ActorId& actor) override { owner_.OnLoadedAfterAll(actor); }
 
