@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "troupe/actors/names/row_id.h"
@@ -34,7 +35,10 @@ struct DiskWrite {
   // The batch, or the carried actors. May borrow from the message that has caused the write.
   Updates updates;
 
+  bool mends = false;  // Only for an entry: the replica was damaged, and is whole with this one.
+
   // Only for a checkpoint.
+  std::string damage;  // The encoded ReplicaDamage, or empty if the replica is whole.
   bool has_cold_actors = false;
   Updates images;
   std::vector<ActorId> erased;

@@ -18,6 +18,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/shard/shard_repair.h"
+#include "troupe/actors/shard/shard_salvage.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/membership/map/stored_types.h"
@@ -158,6 +159,7 @@ void LocalShard::OnDiskDone() {
 }
 
 void LocalShard::OnLoadedAfterAll(const ActorId& actor) {
+  if (!WhyLost(store(), actor).empty()) return;  // It stays unfit for that reason.
   if (Activation* activation = activations_.Find(actor)) activation->OnLoadedAfterAll();
 }
 
@@ -414,7 +416,7 @@ Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   owner_.memory().OnTaken(sizeof(Activation));
   auto& activation = activations_.Add(
       kj::heap<Activation>(host_, static_cast<Activation::Shard&>(*this), id, type));
-  activation.Load(replica_.store().Find(id));
+  activation.Load(replica_.store().Find(id), storage_.durable() ? WhyLost(store(), id) : "");
   return activation;
 }
 
@@ -704,6 +706,8 @@ void LocalShard::Take(absl::Time now, kj::Own<InboundCall> call, const ActorType
                     : read_only ? CallKind::kReadOnly
                                 : CallKind::kMutating;
   if (auto admitted = replica_.Admit(kind); !admitted.ok()) {
+    if (replica_.mender() != nullptr && AsksForSalvage(*call))
+      return call->Finish(AnswerSalvage(*this, owner_.map(), now, call->params()));
     return SendBack(*call, std::string(admitted.message()));
   }
   if (IsOrdered(header)) {
