@@ -19,6 +19,7 @@ using Wire = import "/troupe/rpc/wire.capnp";
 using Codec = import "/troupe/rpc/codec.capnp";
 $Cxx.namespace("troupe::wire");
 $Codec.include("troupe/membership/map/cluster_codec.h");
+$Codec.include("troupe/membership/map/history.h");
 $Codec.include("troupe/membership/map/limits.h");
 $Codec.include("troupe/membership/map/shard_rules.h");
 $Codec.include("troupe/runtime/crash_note.h");
@@ -51,6 +52,26 @@ struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
   # For each of `types`, the merged outline (map/outline.h) of all programs that have hosted it
   # (P1.9). Absent in the maps that clients get.
   memos @13 :List(Memo) $Codec.max("kMemosMax");  # Sorted by key. Empty below format level 2.
+  joins @14 :List(JoinRecord) $Codec.max("kJoinRecordsMax");  # Empty below format level 2.
+}
+
+struct JoinRecord $Codec.type("JoinRecord") {
+  # Says which process has joined in which version of the map (P2.16).
+  boot @0 :UInt64;
+  nonce @1 :UInt64;             # The two halves of the process's nonce, combined by XOR.
+  timeMs @2 :UInt64;            # As in its Join.
+}
+
+struct MapHistory $Codec.type("MapHistory") {
+  # The fields of a chosen map by which a node can tell whether its own map has forked from it.
+  generation @0 :UInt64;        # 0 if the sender has no map, or is too old to say it.
+  version @1 :UInt64;
+  joins @2 :List(JoinRecord) $Codec.max("kJoinRecordsMax");
+}
+
+struct MapStanding $Codec.type("MapStanding") {
+  history @0 :MapHistory;
+  hasMajority @1 :Bool;         # The node is a member, and a majority of the voters answers it.
 }
 
 struct Memo $Codec.type("Memo") {
@@ -186,6 +207,9 @@ struct Shard $Codec.type("ShardEntry") {
   state @8 :ShardState;
   reserved @9 :List(UInt64) $Codec.max("kReplicasMax");
   # Durable replicas whose nodes are away, and whose places no new replica takes yet. Sorted.
+  forked @10 :List(UInt64) $Codec.max("kNodesMax");
+  # Replicas with acknowledged changes that the shard lacks (P3.34). Sorted. Empty below level 2.
+  settled @11 :UInt64;          # The epoch that the last SettleFork has begun, or 0.
 }
 
 struct ClusterDifference $Codec.type("ClusterDifference") {
@@ -208,6 +232,8 @@ struct ClusterDifference $Codec.type("ClusterDifference") {
   # All bugs of the new map. Absent if none has changed.
   memos @9 :List(Memo) $Codec.optional $Codec.max("kMemosMax");
   # All memos of the new map. Absent if none has changed.
+  joins @10 :List(JoinRecord) $Codec.optional $Codec.max("kJoinRecordsMax");
+  # All records of joins of the new map. Absent if they have not changed.
 
   struct Change $Codec.type("ClusterDifference::Change") {
     id @0 :UInt32;
@@ -241,8 +267,15 @@ struct Command $Codec.type("Command") {
     reportDisk @18 :ReportDisk;
     raiseLevel @19 :RaiseLevel;
     setMemo @20 :SetMemo;
+    reportFork @21 :Learner;
+    settleFork @22 :SettleFork;
   }
 
+  struct SettleFork $Codec.type("SettleFork") {
+    shard @0 :UInt32;
+    settled @1 :UInt64;
+    keep @2 :UInt64;            # A forked replica, or 0 for the shard's present history.
+  }
   struct SetMemo $Codec.type("SetMemo") {
     key @0 :Text;
     from @1 :Data $Codec.max("kAllMemosBytesMax");
@@ -333,7 +366,7 @@ struct Command $Codec.type("Command") {
     isrVersion @3 :UInt64;
     isr @4 :List(UInt64) $Codec.max("kIsrMax");
   }
-  struct Learner $Codec.type("AddLearner") $Codec.type("RemoveLearner") {
+  struct Learner $Codec.type("AddLearner") $Codec.type("RemoveLearner") $Codec.type("ReportFork") {
     shard @0 :UInt32;
     epoch @1 :UInt64;
     replica @2 :UInt64;

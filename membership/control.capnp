@@ -62,6 +62,9 @@ interface Peer {
 
   clock @7 () -> ClockAnswer;
   # Asks what time it is. From the answers, the caller finds the cluster's time (P9).
+
+  standing @8 () -> Cluster.MapStanding;
+  # Lets the caller find out whether the two nodes' cluster maps have forked (P2.16).
 }
 
 interface Operator {
@@ -83,8 +86,9 @@ interface Operator {
   # Tells the callee to end, as SIGTERM does.
 
   removeNode @4 (node :Text, confirmed :Bool) -> OperatorAnswer;
-  # Removes a node for good. `confirmed` is needed if the node runs, or if a shard could elect its
-  # replica. Also succeeds if the node has left already.
+  # Removes a node for good. `confirmed` is needed if the node runs, if a shard could elect its
+  # replica, if it has a forked one, or if min_isr would fall.
+  # Also succeeds if the node has left already.
 
   confirmClock @5 () -> OperatorAnswer;
   # Says that the callee's time is right after a jump, so that actors expire again (P9.5).
@@ -95,6 +99,11 @@ interface Operator {
 
   setMemo @7 (key :Text, from :Data, to :Data) -> OperatorAnswer;
   # Changes a memo of the cluster map, if it still has the value `from`.
+
+  resolveFork @8 (keep :Text) -> OperatorAnswer;
+  # Lets forked shards go on (P3.34). If `keep` is empty, all go on with their present history.
+  # Otherwise it has names of nodes, separated by commas, and each shard with a forked replica on
+  # one of them goes on with that of the first.
 }
 
 struct ExchangeAnswer {
@@ -193,8 +202,8 @@ struct Founder $Codec.type("Founder") {
 struct OperatorAnswer $Codec.type("OperatorReply") {
   status @0 :Codec.Status;
   shards @1 :List(UInt32) $Codec.max("kShardsMax");
-  # The shards that were recovered or declared lost. With newGeneration, the shards that are now
-  # LOST.
+  # The shards that were recovered, declared lost or resolved. With newGeneration, the shards that
+  # are now LOST.
   version @2 :UInt64;        # The version of the cluster map that shows the result.
   generation @3 :UInt64;
   formatLevel @4 :UInt32;    # The format level of that map.

@@ -54,6 +54,8 @@ struct VoterRequest $Codec.type("AddressedRequest") {
       # Empty if it is the value that the voter itself accepted at this ballot.
     }
   }
+  history @10 :Cluster.MapHistory;
+  # Of the proposer's cluster map. A voter whose own map has forked from it does not answer.
 }
 
 struct VoterReply $Codec.type("AddressedReply") {

@@ -71,6 +71,26 @@ absl::StatusOr<OperatorCommand> ReadRemoveNode(const std::vector<std::string>& a
   return absl::InvalidArgumentError("remove-node: expected the name of a node");
 }
 
+absl::StatusOr<OperatorCommand> ReadResolveFork(const std::vector<std::string>& arguments) {
+  OperatorCommand command;
+  command.request.kind = OperatorRequest::Kind::kResolveFork;
+  bool keeps_current = false;
+  Flags flags;
+  AddOperatorFlags(flags, command);
+  flags.Add({"keep", "NODE,...", "", "names of nodes",
+             "The shards go on with the history that these nodes have brought back."},
+            [&command](const std::string& value) {
+              command.request.node = value;
+              const std::vector<std::string> names = absl::StrSplit(value, ',');
+              return std::ranges::all_of(names, IsName);
+            });
+  flags.Switch("keep-current", keeps_current,
+               "The shards go on with the history that the cluster serves now.");
+  if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
+  if (keeps_current == command.request.node.empty()) return command;
+  return absl::InvalidArgumentError("resolve-fork: expected either --keep NODE or --keep-current");
+}
+
 absl::StatusOr<OperatorCommand> ReadConfirmClock(const std::vector<std::string>& arguments) {
   OperatorCommand command;
   command.request.kind = OperatorRequest::Kind::kConfirmClock;
@@ -125,7 +145,8 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
   }
   flags.Switch("yes", command.request.confirmed,
                command.request.kind == OperatorRequest::Kind::kRemoveNode
-                   ? "Also removes a node that runs, or on whose replicas shards still count."
+                   ? "Also removes a node that runs, on whose replicas shards still count, or "
+                     "without which fewer replicas would have each answered call."
                : command.request.kind == OperatorRequest::Kind::kRaiseLevel
                    ? "Confirms without being asked that there is no way back but a backup."
                    : "Confirms the loss without being asked.");
@@ -134,6 +155,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments) {
   if (name == "remove-node") return ReadRemoveNode(arguments);
+  if (name == "resolve-fork") return ReadResolveFork(arguments);
   if (name == "confirm-clock") return ReadConfirmClock(arguments);
   if (name == "raise-level") return ReadRaiseLevel(arguments);
   OperatorCommand command;
@@ -171,7 +193,15 @@ std::string Consequence(const OperatorRequest& request) {
     case OperatorRequest::Kind::kNewGeneration:
       return "every node that does not answer is removed from the cluster, with all its replicas. "
              "What only these have, perhaps all state, is lost even if they return; make sure that "
-             "these nodes do not run";
+             "these nodes do not run. If fewer than three nodes are left, a single replica may "
+             "then answer calls";
+    case OperatorRequest::Kind::kResolveFork:
+      return request.node.empty()
+                 ? std::string(
+                       "the forked shards keep their current history, and the calls that "
+                       "only their forked replicas have are lost")
+                 : absl::StrCat("the forked shards take the history of ", request.node,
+                                ", and the calls that they have answered since the fork are lost");
     case OperatorRequest::Kind::kSetMemo:
       return "a memo of the cluster map changes";
     case OperatorRequest::Kind::kEnd:
@@ -200,6 +230,10 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
     return "the clock is confirmed, and actors expire again\n";
   } else if (request.kind == OperatorRequest::Kind::kRaiseLevel) {
     out = absl::StrCat("the cluster has format level ", reply.format_level);
+  } else if (request.kind == OperatorRequest::Kind::kResolveFork) {
+    out = absl::StrCat(reply.shards.size(), " shards go on with ",
+                       request.node.empty() ? "their current history" : "the history of ",
+                       request.node, ": ", Shown(reply.shards));
   } else if (request.kind == OperatorRequest::Kind::kRemoveNode) {
     out = Consequence(request);
   } else {

@@ -1,5 +1,5 @@
-// Operator commands: `troupe recover`, `declare-lost`, `remove-node`, `raise-level` and
-// `confirm-clock`.
+// Operator commands: `troupe recover`, `declare-lost`, `remove-node`, `raise-level`,
+// `resolve-fork` and `confirm-clock`.
 //
 // The functions read the command's arguments, ask the operator to confirm, send the request to a
 // node, and print the result.

@@ -38,6 +38,7 @@ bool Follower::OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out) 
   // A replica takes batches only from the primary of the newest epoch that it knows (P3.2).
   TROUPE_INVARIANT(head.epoch == replica_.promised, head.epoch, replica_.promised);
   if (head.epoch > epoch_) EnterEpoch(head.epoch, batch.primary);
+  if (replica_.on_disk()) TakeMark(head.mark);  // So that the batch takes it to the disk.
   const bool applied = Receive(now, batch);
   TakeMark(head.mark);
   // The answer to the frame can speak for this replica only if the primary is right about it.

@@ -24,6 +24,7 @@ struct Peer {
   Stage stage = Stage::kIdle;
   bool in_isr = false;   // The newest cluster map lists the replica as in sync.
   bool lost = false;     // The replica has said that it cannot apply the batches any more.
+  bool forked = false;   // The replica has another history, so it must get no data (P3.34).
   bool no_room = false;  // The replica's last message says that its disk is full.
   uint64_t request = 0;  // Number of the newest ReportRequest sent to the replica.
   ReportRequest::Scope scope = ReportRequest::Scope::kAboveMark;  // Of that request.

@@ -27,6 +27,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/replication/handover.h"
 #include "troupe/actors/replication/held_answers.h"
+#include "troupe/actors/replication/history_gaps.h"
 #include "troupe/actors/replication/in_sync_replicas.h"
 #include "troupe/actors/replication/led_epoch.h"
 #include "troupe/actors/replication/peer.h"
@@ -107,6 +108,7 @@ class Primary {
   // ---- Reconciliation, batches, and which of them are safe
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
+  void NoteGap(absl::Time now, RecycledString& batch);
   bool ReadReported(const std::vector<ReplicaReport>& reports);
   bool Leased(absl::Time now) const;
   void Cut(absl::Time now, const std::vector<Report::Entry>& restamp = {});
@@ -120,6 +122,8 @@ class Primary {
   void SyncPeers();
   void BeginLearners();
   bool HasMemoryToLearn(ReplicaId learner) const;
+  std::optional<HistoryGap> FindFork(const Report& report) const;
+  bool HoldsFork(ReplicaId from, Peer& peer, const Report& report, ReplicaEffects& out);
   void StartLearner(absl::Time now, Peer& peer);
   void ReadForLearner(Peer& peer);
   void TakePosition(absl::Time now, ReplicaId from, Peer& peer, Version position,

@@ -77,9 +77,34 @@ OwnedRead ShardReplica::Read(absl::Time now, DiskRead read, PendingRead::Then th
   return pending;
 }
 
+// The mark reaches the disk with the next batch. If none comes, it is written by itself, because
+// only a batch that is known to be acknowledged proves a fork (P3.34).
+void ShardReplica::WriteMark(absl::Time now) {
+  const Version mark = replica_.store.mark();
+  if (!replica_.view.keeps_forks || replica_.view.nodes == 1 || replica_.unchecked) return;
+  if (mark == replica_.position && std::exchange(written_mark_, mark) != mark)
+    replica_.Keep(now, Updates());
+}
+
+// No primary asks a replica that the map does not list. So this one says by itself what it has,
+// before it is deleted (P3.34).
+void ShardReplica::ReportIfUnlisted(ReplicaEffects& out) const {
+  const ShardView& view = replica_.view;
+  const ShardEntry& entry = view.entry;
+  if (!view.keeps_forks || view.map_version < self() || ShardView::Lists(entry, self())) return;
+  if (entry.primary == 0 || replica_.store.mark() == Version()) return;
+  Report report;
+  report.mark = replica_.store.mark();
+  report.position = replica_.position;
+  const ReplicaId to = entry.primary;
+  out.send.push_back({to, {shard(), entry.lineage, entry.epoch, to, to, 0, 0, std::move(report)}});
+}
+
 void ShardReplica::Tidy(absl::Time now, ReplicaEffects& out) {
   using enum ReplicaDisk::Memory;
+  ReportIfUnlisted(out);
   if (replica_.no_room) return;
+  WriteMark(now);
   replica_.disk->Tidy(now, replica_.store, replica_.lineage, replica_.position,
                       replica_.MemoryOf(self()) == MemoryLevel::kEnough ? kEnough : kShort);
   ToDisk(now, out);

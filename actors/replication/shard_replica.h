@@ -178,6 +178,8 @@ class ShardReplica {
  private:
   void Stop(ReplicaEffects& out);
   void ResignIfOutdated(ReplicaEffects& out) const;
+  void WriteMark(absl::Time now);
+  void ReportIfUnlisted(ReplicaEffects& out) const;
   void TakeView(absl::Time now, const ShardView& view, ReplicaEffects& out);
   bool Follows(ReplicaId primary, uint64_t lineage, Epoch epoch, ReplicaEffects& out);
   void ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
@@ -188,7 +190,8 @@ class ShardReplica {
   ActorSource& source_;
   Follower follower_{replica_};
   std::optional<Primary> primary_;
-  Epoch last_led_ = 0;  // This replica never begins the same epoch twice.
+  Epoch last_led_ = 0;    // This replica never begins the same epoch twice.
+  Version written_mark_;  // The mark at the last WriteMark().
 };
 
 }  // namespace troupe

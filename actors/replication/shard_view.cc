@@ -10,6 +10,12 @@ ReplicaSet Without(const ReplicaSet& set, ReplicaId replica) {
   return out;
 }
 
+bool ShardView::Lists(const ShardEntry& entry, ReplicaId replica) {
+  return Contains(entry.isr, replica) || Contains(entry.elr, replica) ||
+         Contains(entry.learners, replica) || Contains(entry.reserved, replica) ||
+         Contains(entry.forked, replica);
+}
+
 bool ShardView::IsUp(ReplicaId replica) const { return Contains(up, replica); }
 bool ShardView::IsAlive(ReplicaId replica) const { return Contains(alive, replica); }
 
@@ -29,6 +35,7 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
   view.lacks_replica =
       (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
       entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
+  view.keeps_forks = state.format_level >= kLevelOfForks && state.IsDurable(shard);
   view.self_up = state.IsAlive(self);
   return view;
 }

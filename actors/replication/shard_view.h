@@ -21,8 +21,11 @@ struct ShardView {
   ReplicaSet up;               // Replicas of this shard whose node is in state kUp.
   ReplicaSet alive;            // Replicas of this shard whose node is up or draining.
   bool lacks_replica = false;  // This replica can be elected, and another one may return (P3.30).
+  bool keeps_forks = false;    // The shard is durable, and the format level allows P3.34.
   bool self_up = false;        // The node of this process is up or draining.
 
+  // True if the map has a place for the replica, so that its node keeps it.
+  static bool Lists(const ShardEntry& entry, ReplicaId replica);
   // True if the replica may become an in-sync replica, or primary by a move, because its node is in
   // state kUp.
   bool IsUp(ReplicaId replica) const;

@@ -23,11 +23,6 @@ constexpr size_t kShortLeasePrimariesMax = 512;
 // renewing their leases takes about half of the worker's time.
 constexpr size_t kManyPrimaries = 2048;
 
-bool HasReplica(const ShardEntry& entry, ReplicaId replica) {
-  return Contains(entry.isr, replica) || Contains(entry.elr, replica) ||
-         Contains(entry.learners, replica) || Contains(entry.reserved, replica);
-}
-
 }  // namespace
 
 LocalShards::LocalShards(WorkerSelf& self, LocalShard::Owner& owner, WorkerDisk::OnFlushed flushed)
@@ -70,7 +65,7 @@ void LocalShards::CountPrimaries() {
   partners_.clear();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += self_.options.count) {
     const ShardEntry& entry = shards[shard];
-    if (!HasReplica(entry, self)) continue;
+    if (!ShardView::Lists(entry, self)) continue;
     primaries += entry.primary == self && entry.isr.size() > 1;
     partners_.insert(entry.learners.begin(), entry.learners.end());
     partners_.insert(entry.isr.begin(), entry.isr.end());
@@ -104,7 +99,7 @@ LocalShard& LocalShards::MakeReplica(ShardId shard) {
 void LocalShards::TakeShard(ShardId shard, const ClusterState* before) {
   const auto& map = *self_.map;
   const ReplicaId self = self_.introduction.boot;
-  const bool ours = HasReplica(map.shards[shard], self);
+  const bool ours = ShardView::Lists(map.shards[shard], self);
   auto& slot = shards_[shard];
   if (!slot && ours) MakeReplica(shard);
   if (ours) {
@@ -226,7 +221,7 @@ void LocalShards::Look(absl::Time now) {
 bool LocalShards::MayDrop(const ClusterState& map, ShardId shard) const {
   const ShardEntry& entry = map.shards[shard];
   const ReplicaId self = self_.introduction.boot;
-  if (HasReplica(entry, self)) return false;
+  if (ShardView::Lists(entry, self)) return false;
   if (!map.IsDurable(shard)) return true;
   const auto in_sync =
       std::ranges::count_if(entry.isr, [&](ReplicaId one) { return map.IsUp(one); });

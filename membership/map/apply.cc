@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/format_level.h"
+#include "troupe/membership/map/history.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/membership_mutations.h"
@@ -65,6 +66,8 @@ class MapChange {
   Result operator()(const AddOutline& c);
   Result operator()(const RaiseLevel& c);
   Result operator()(const SetMemo& c);
+  Result operator()(const ReportFork& c);
+  Result operator()(const SettleFork& c);
 
   // Returns the process that the command has proven dead, or 0. Its leases are void (P4.3).
   Boot no_wait() const { return no_wait_; }
@@ -219,6 +222,7 @@ Result MapChange::operator()(const Join& c) {
   node->schema_ranks = SchemaRanksOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
+  RecordJoin(after_, c, node->boot);
   if (keeps_replicas && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
   return Effect::kChanged;
 }
@@ -234,6 +238,7 @@ void MapChange::RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms) {
     if (!after_.IsDurable(id)) continue;
     ShardEntry& shard = after_.shards[id];
     const bool electable = Rename(shard.elr, old, next);
+    Rename(shard.forked, old, next);
     Rename(shard.reserved, old, next);
     if (Contains(shard.learners, old)) Insert(shard.reserved, next);
     const bool in_sync = Rename(shard.isr, old, next);
@@ -410,6 +415,8 @@ Result MapChange::operator()(const AlterIsr& c) {
     return Invalid("the isr wanted for shard ", c.shard, " lacks its primary ", c.primary);
   }
   for (ReplicaId replica : Difference(c.isr, shard.isr)) {
+    if (Contains(shard.forked, replica))
+      return Refused("replica ", replica, " of shard ", c.shard, " is forked");
     const bool may_join = Contains(shard.learners, replica) && before_.IsUp(replica);
     if (!may_join && !Mutated(kIsrTakesAnyone)) {
       return Refused("replica ", replica, " of shard ", c.shard,
@@ -506,6 +513,8 @@ Result MapChange::operator()(const Recover& c) {
                    shard.state == ShardState::kLost ? "lost" : "not lost", ", expected lost in ",
                    c.lineage);
   }
+  if (!shard.forked.empty())
+    return Refused("shard ", c.shard, " still has a forked replica: see `troupe resolve-fork`");
   std::vector<ReplicaId> chosen =
       ChooseNodesForReplicas(before_, ReplicaNodes(before_), c.shard, {}, 1);
   if (chosen.empty())
@@ -532,6 +541,39 @@ Result MapChange::operator()(const DeclareLost& c) {
   shard.learners.clear();
   shard.state = ShardState::kLost;
   shard.isr_version += 1;
+  return Effect::kChanged;
+}
+
+Result MapChange::operator()(const ReportFork& c) {
+  absl::StatusOr<ShardEntry*> found = FindActive(c.shard, c.epoch);
+  if (!found.ok()) return found.status();
+  ShardEntry& shard = **found;
+  if (Contains(shard.forked, c.replica)) return Effect::kAlreadySo;
+  if (after_.format_level < kLevelOfForks || !after_.IsDurable(c.shard))
+    return Refused("only a durable shard can fork, from format level ", kLevelOfForks, " on");
+  if (c.replica == shard.primary || !ReplicaNodes(before_).Exists(c.replica))
+    return Refused("replica ", c.replica, " of shard ", c.shard, " is its primary, or is gone");
+  Insert(shard.forked, c.replica);
+  Erase(shard.isr, c.replica);
+  return Effect::kChanged;
+}
+
+Result MapChange::operator()(const SettleFork& c) {
+  absl::StatusOr<ShardEntry*> found = FindShard(c.shard);
+  if (!found.ok()) return found.status();
+  ShardEntry& shard = **found;
+  if (shard.forked.empty()) return Effect::kAlreadySo;
+  if (shard.settled != c.settled) return Refused("shard ", c.shard, " has forked again");
+  if (c.keep != 0) {
+    if (!Contains(shard.forked, c.keep) || !before_.IsUp(c.keep))
+      return Refused("shard ", c.shard, " has no forked replica ", c.keep, " on a node that is up");
+    shard.isr = {c.keep};
+    shard.elr.clear();
+    shard.primary = c.keep;
+  }
+  shard.forked.clear();
+  shard.settled = shard.epoch + 1;
+  if (shard.primary != 0) Elect(shard, shard.primary, 0);
   return Effect::kChanged;
 }
 
@@ -786,7 +828,7 @@ void CheckShardChange(const ClusterState& base, ShardId id, const ShardEntry& be
   // Only a lost shard starts again empty.
   const bool starts_empty = after.lineage != before.lineage;
   TROUPE_INVARIANT(!starts_empty || before.state == ShardState::kLost, id);
-  if (!has_new_primary || starts_empty) return;
+  if (!has_new_primary || starts_empty || after.settled != before.settled) return;
   // A new primary has the changes of all answered calls. It was electable before this command or
   // batch (P3.7), or is the process that joins now and takes over such a replica on disk (P3.18).
   const bool was_electable =
@@ -818,6 +860,7 @@ void KeepElectable(const ClusterState& base, ClusterState& state) {
   for (ShardId id = 0; id < base.shards.size(); ++id) {
     const ShardEntry& was = base.shards[id];
     ShardEntry& shard = state.shards[id];
+    if (shard.settled != was.settled) continue;
     if (shard.lineage == was.lineage && shard.state != ShardState::kLost && shard != was)
       shard.elr = Union(shard.elr, Difference(Union(was.isr, was.elr), shard.isr));
   }

@@ -117,6 +117,7 @@ Bytes Diff(const ClusterState& from, const ClusterState& to) {
   }
   if (to.types != from.types) diff.types = to.types;
   if (to.roles != from.roles) diff.roles = to.roles;
+  if (to.joins != from.joins) diff.joins = to.joins;
   if (to.bugs != from.bugs) diff.bugs = to.bugs;
   if (to.memos != from.memos) diff.memos = to.memos;
   return codec::Encode<wire::ClusterDifference>(diff);
@@ -145,6 +146,7 @@ absl::StatusOr<ClusterState> ApplyDiff(const ClusterState& base, std::span<const
   }
   if (diff->types) state.types = *std::move(diff->types);
   if (diff->roles) state.roles = *std::move(diff->roles);
+  if (diff->joins) state.joins = *std::move(diff->joins);
   if (diff->memos) state.memos = *std::move(diff->memos);
   if (diff->bugs) state.bugs = *std::move(diff->bugs);
   if (absl::Status s = Validate(state); !s.ok()) return s;

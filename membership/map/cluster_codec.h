@@ -50,6 +50,7 @@ struct ClusterDifference {
   std::optional<std::vector<RoleEntry>> roles;
   std::optional<std::vector<Bug>> bugs;
   std::optional<std::vector<Memo>> memos;
+  std::optional<std::vector<JoinRecord>> joins;
 };
 
 // Encodes the difference between the map `from` and the newer map `to` of the same cluster.

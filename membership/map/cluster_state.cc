@@ -190,6 +190,12 @@ struct Describer {
   std::string operator()(const DeclareLost& c) const {
     return absl::StrCat("DeclareLost shard ", c.shard, " lineage ", c.lineage, " epoch ", c.epoch);
   }
+  std::string operator()(const ReportFork& c) const {
+    return absl::StrCat("ReportFork shard ", c.shard, " epoch ", c.epoch, " replica ", c.replica);
+  }
+  std::string operator()(const SettleFork& c) const {
+    return absl::StrCat("SettleFork shard ", c.shard, " for replica ", c.keep);
+  }
   std::string operator()(const SetPendingVoters& c) const {
     return absl::StrCat("SetPendingVoters ", ListVoters(c.from), " to ", ListVoters(c.to));
   }

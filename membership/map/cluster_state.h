@@ -132,6 +132,11 @@ struct ShardEntry {
   // Durable replicas that have left `isr` and `learners`, but whose nodes are expected back,
   // sorted. No new replica takes their places until the command EndGrace (P2.15).
   std::vector<ReplicaId> reserved = {};
+  // Durable replicas with acknowledged changes that the shard lacks, sorted. They stay as they are,
+  // and the shard refuses changes, until the command SettleFork (P3.34).
+  std::vector<ReplicaId> forked = {};
+  // The epoch that the last SettleFork has begun. Replicas from before it are overwritten.
+  Epoch settled = 0;
 
   friend bool operator==(const ShardEntry&, const ShardEntry&) = default;
 };
@@ -172,6 +177,14 @@ struct Memo {
   friend bool operator==(const Memo&, const Memo&) = default;
 };
 
+// Says which process has joined in which version of the map (history.h).
+struct JoinRecord {
+  Boot boot = 0;
+  uint64_t nonce = 0;    // A hash of the process's nonce.
+  uint64_t time_ms = 0;  // See Join.
+  friend bool operator==(const JoinRecord&, const JoinRecord&) = default;
+};
+
 struct ClusterState {
   uint64_t version = 0;       // Rises by one with every applied command. 0 if there is no map yet.
   uint64_t generation = 1;    // Rises with `troupe recover --node`. Nodes ignore older generations.
@@ -188,6 +201,8 @@ struct ClusterState {
   std::vector<RoleEntry> roles;  // Shard sets in the order of their shards. None is ever removed.
   std::vector<Bug> bugs;         // The oldest first.
   std::vector<Memo> memos;       // Sorted by key. None has an empty value.
+  // The last joins of a cluster with durable types, the oldest first.
+  std::vector<JoinRecord> joins;
 
   std::string_view MemoOf(std::string_view key) const;  // Empty if there is none.
   const HostedType* FindType(uint64_t id) const;
@@ -421,10 +436,27 @@ struct SetMemo {
 };
 inline constexpr uint32_t kLevelOfMemos = 2;
 
-using Command =
-    std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
-                 Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
-                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk, RaiseLevel, SetMemo>;
+// Adds a replica to ShardEntry::forked. The primary of `epoch` sends this.
+struct ReportFork {
+  ShardId shard = 0;
+  Epoch epoch = 0;
+  ReplicaId replica = 0;
+  friend bool operator==(const ReportFork&, const ReportFork&) = default;
+};
+
+// Chooses the history with which a forked shard goes on. Sent when an operator asks for that.
+struct SettleFork {
+  ShardId shard = 0;
+  Epoch settled = 0;   // The present value of ShardEntry::settled.
+  ReplicaId keep = 0;  // One of the forked replicas, or 0 for the shard's present history.
+  friend bool operator==(const SettleFork&, const SettleFork&) = default;
+};
+inline constexpr uint32_t kLevelOfForks = 2;
+
+using Command = std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner,
+                             MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
+                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode, AddOutline,
+                             EndGrace, ReportDisk, RaiseLevel, SetMemo, ReportFork, SettleFork>;
 
 // One of the nodes that create a new cluster together.
 struct Founder {

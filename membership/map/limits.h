@@ -27,6 +27,7 @@ inline constexpr size_t kCommandsMax = 4096;  // Commands or answers in one mess
 // The outline (outline.h) of one actor type, and those of all. A field takes about 25 bytes.
 inline constexpr size_t kOutlineBytesMax = 256 << 10;
 inline constexpr size_t kAllOutlinesBytesMax = 2 << 20;
+inline constexpr size_t kJoinRecordsMax = 64;
 inline constexpr size_t kMemosMax = 1024;
 inline constexpr size_t kAllMemosBytesMax = 256 << 10;  // The values of all memos together.
 // Decoders refuse input that is larger than this. The largest inputs are a cluster map, and the

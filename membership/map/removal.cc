@@ -30,13 +30,6 @@ bool IsHosted(const ClusterState& state, uint64_t type) {
   });
 }
 
-bool LowersMinIsr(const ClusterState& state, const NodeEntry& node) {
-  ClusterState without = state;
-  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kLeft;
-  LowerMinIsr(without);
-  return without.roles != state.roles;
-}
-
 }  // namespace
 
 bool Votes(const ClusterState& state, const std::string& node) {
@@ -55,6 +48,11 @@ bool HasReservedReplica(const ClusterState& state, Boot boot) {
       state.shards, [boot](const ShardEntry& shard) { return Contains(shard.reserved, boot); });
 }
 
+bool HasForkedReplica(const ClusterState& state, Boot boot) {
+  return std::ranges::any_of(
+      state.shards, [boot](const ShardEntry& shard) { return Contains(shard.forked, boot); });
+}
+
 size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept) {
   const ReplicaNodes replica_nodes(state);
   size_t count = 0;
@@ -63,6 +61,18 @@ size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept) {
       count += IsLastReplica(state.shards[id], replica_nodes, boot);
   }
   return count;
+}
+
+std::optional<uint32_t> LoweredMinIsr(const ClusterState& state, const NodeEntry& node) {
+  ClusterState without = state;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kLeft;
+  LowerMinIsr(without);
+  std::optional<uint32_t> lowest;
+  for (size_t role = 0; role < state.roles.size(); ++role) {
+    const uint32_t min_isr = without.roles[role].min_isr;
+    if (min_isr < state.roles[role].min_isr) lowest = std::min(min_isr, lowest.value_or(min_isr));
+  }
+  return lowest;
 }
 
 void NoteReplacement(ClusterState& state, const Join& newcomer) {
@@ -81,6 +91,8 @@ void NoteReplacement(ClusterState& state, const Join& newcomer) {
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node) {
   if (HasElectableReplica(state, node.boot))
     return absl::FailedPreconditionError("a shard could elect its replica");
+  if (HasForkedReplica(state, node.boot))
+    return absl::FailedPreconditionError("it has the other history of a forked shard");
   const ReplicaNodes replica_nodes(state);
   const std::vector<size_t> possible = ReplicasWanted(state, replica_nodes);
   for (size_t role = 0; role < state.roles.size(); ++role) {
@@ -103,8 +115,8 @@ absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node) {
   if (!node.replaced && !std::ranges::all_of(node.types, hosted)) {
     return absl::FailedPreconditionError("no other node hosts one of its types");
   }
-  return LowersMinIsr(state, node) ? absl::FailedPreconditionError("min_isr would fall")
-                                   : absl::OkStatus();
+  return LoweredMinIsr(state, node) ? absl::FailedPreconditionError("min_isr would fall")
+                                    : absl::OkStatus();
 }
 
 absl::StatusOr<Command> NextStepOf(const RemoveNode& removal, const ClusterState& state) {

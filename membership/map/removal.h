@@ -4,6 +4,8 @@
 // knows that (evidence/absences.h).
 #pragma once
 
+#include <optional>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -16,10 +18,14 @@ bool Votes(const ClusterState& state, const std::string& node);
 bool HasElectableReplica(const ClusterState& state, Boot boot);
 // Returns true if some shard keeps a place for the replica of this process (ShardEntry::reserved).
 bool HasReservedReplica(const ClusterState& state, Boot boot);
+bool HasForkedReplica(const ClusterState& state, Boot boot);  // See ShardEntry::forked.
 // Returns the number of shards that could have no primary without this process. `kept` says which
 // shards to count.
 enum class Kept : uint8_t { kOnDisk, kInMemory, kAnyhow };
 size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept = Kept::kAnyhow);
+
+// If the min_isr of shard sets would fall without `node`, returns the lowest of their new values.
+std::optional<uint32_t> LoweredMinIsr(const ClusterState& state, const NodeEntry& node);
 
 // Call this when `newcomer` joins under a name that the map does not have. Sets
 // NodeEntry::replaced of one down node with the same roles, if there is one.

@@ -73,7 +73,9 @@ void LearnAgain(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_
 void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_before,
                  ShardEntry& shard, const ReplicaNodes& replica_nodes, uint32_t min_isr,
                  Boot no_wait) {
+  KeepExisting(shard.forked, replica_nodes);
   if (shard.state == ShardState::kLost) return;
+  if (!shard.forked.empty()) shard.elr = Difference(shard.elr, shard.forked);
   KeepExisting(shard.isr, replica_nodes);
   KeepExisting(shard.elr, replica_nodes);
   std::erase_if(shard.learners, [&](ReplicaId replica) { return !replica_nodes.IsAlive(replica); });
@@ -81,7 +83,9 @@ void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes
   UpdatePrimary(id, shard, replica_nodes, no_wait);
 
   if (shard.isr.size() < min_isr) {
-    if (!Mutated(kElrNeverFilled)) shard.elr = Union(shard.elr, Difference(before.isr, shard.isr));
+    // A replica with another history than the primary's can never be elected (P3.34).
+    if (shard.settled == before.settled && !Mutated(kElrNeverFilled))
+      shard.elr = Union(shard.elr, Difference(Difference(before.isr, shard.isr), shard.forked));
     KeepExisting(shard.elr, replica_nodes);
   } else if (shard.primary != 0 && !Mutated(kElrNeverEmptied)) {
     shard.elr.clear();
@@ -197,7 +201,8 @@ absl::Status Wrong(ShardId id, const char* what) {
 
 absl::Status ValidateShard(ShardId id, const ShardEntry& shard, const ReplicaNodes& replica_nodes,
                            uint32_t min_isr) {
-  for (const ReplicaSet* set : {&shard.isr, &shard.elr, &shard.learners, &shard.reserved}) {
+  for (const ReplicaSet* set :
+       {&shard.isr, &shard.elr, &shard.learners, &shard.reserved, &shard.forked}) {
     if (!IsReplicaSet(*set)) return Wrong(id, "a replica set is not sorted or has duplicates");
     for (ReplicaId replica : *set) {
       if (!replica_nodes.Exists(replica))

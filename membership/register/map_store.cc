@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/map/history.h"
 
 namespace troupe {
 namespace {
@@ -65,6 +66,8 @@ absl::StatusOr<bool> MapStore::Adopt(SharedMap map, ValuePtr value) {
                                                         map_->cluster.ToString()));
     }
     if (!IsNewer(*map, *map_)) return false;
+    if (AreForked(HistoryOf(*map), HistoryOf(*map_)))
+      return absl::FailedPreconditionError("a cluster map that does not follow from ours");
     former_.push_back(std::move(map_));
     if (former_.size() > kFormerMax) former_.pop_front();
   }

@@ -34,7 +34,7 @@ class MapStore {
   uint64_t former_version() const { return former_.empty() ? 0 : former_.back()->version; }
 
   // If `chosen` is newer than this node's map, makes it this node's map and returns true. Errors:
-  // FailedPrecondition if `chosen` is the map of another cluster.
+  // FailedPrecondition if `chosen` is the map of another cluster, or has forked from this node's.
   absl::StatusOr<bool> Adopt(const ValuePtr& chosen);
 
   // A map, or a difference between two maps, as it is sent to other nodes. `base` is the version

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "troupe/membership/map/history.h"
 #include "troupe/membership/register.capnp.h"
 #include "troupe/membership/register/coordinator.h"
 #include "troupe/membership/register/register_acceptor.h"
@@ -19,6 +20,7 @@ struct AddressedRequest {
   VoterId to;  // The receiver answers only if this is its own id.
   VoterRequest request;
   uint64_t generation = 0;  // The register's generation: rises when a cluster is recovered (P2.12).
+  MapHistory history = {};  // Of the proposer's cluster map.
 };
 
 struct AddressedReply {

@@ -49,6 +49,11 @@ class OperatorServer final : public control::Operator::Server {
     request.memo = {in.getKey().cStr(), {from.begin(), from.end()}, {to.begin(), to.end()}};
     return Perform(std::move(request), call.getResults());
   }
+  kj::Promise<void> resolveFork(ResolveForkContext call) override {
+    const auto keep = call.getParams().getKeep();
+    if (keep.size() > kReplicasMax * kTextBytesMax) return Failed("the list of nodes is too long");
+    return Perform({Kind::kResolveFork, {}, keep.cStr()}, call.getResults());
+  }
   kj::Promise<void> removeNode(RemoveNodeContext call) override {
     const auto in = call.getParams();
     if (in.getNode().size() > kTextBytesMax) return Failed("the name of the node is too long");
@@ -96,6 +101,11 @@ capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Cl
       call.setKey(memo.key.c_str());
       call.setFrom(kj::arrayPtr(memo.from.data(), memo.from.size()).asBytes());
       call.setTo(kj::arrayPtr(memo.to.data(), memo.to.size()).asBytes());
+      return call.send();
+    }
+    case OperatorRequest::Kind::kResolveFork: {
+      auto call = node.resolveForkRequest();
+      call.setKeep(request.node.c_str());
       return call.send();
     }
     case OperatorRequest::Kind::kRemoveNode: {

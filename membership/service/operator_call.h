@@ -28,6 +28,7 @@ struct OperatorRequest {
     kConfirmClock,   // Lets actors expire again after a jump of the clock.
     kRaiseLevel,     // Raises the format level to `level`.
     kSetMemo,        // Carries out `memo`.
+    kResolveFork,    // Keeps the history of the nodes in `node` (a,b), or if empty the present one.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
   std::string node = {};

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "troupe/membership/control.codec.h"
 #include "troupe/membership/joining/seen_map.h"
 #include "troupe/membership/links/alarm.h"
@@ -100,6 +101,27 @@ absl::Status NoSuchNode(const ClusterState& map, const std::string& name) {
                    "\"; nodes that are down: ", down.empty() ? "none" : absl::StrJoin(down, ", ")));
 }
 
+// Returns what an operator must know before `node` is removed, or an empty text.
+std::string RisksOfRemoval(const ClusterState& map, const NodeEntry& node) {
+  std::vector<std::string> risks;
+  if (const auto min_isr = LoweredMinIsr(map, node); min_isr == 1u) {
+    risks.push_back(absl::StrCat(
+        "without node ", node.name,
+        ", min_isr falls to 1: a single replica may then answer calls, and these are lost with "
+        "that one node. To keep min_isr, first start another node"));
+  } else if (min_isr) {
+    risks.push_back(absl::StrCat("without node ", node.name, ", min_isr falls to ", *min_isr,
+                                 ": fewer replicas then have each answered call. To keep min_isr, "
+                                 "first start another node"));
+  }
+  if (HasForkedReplica(map, node.boot)) {
+    risks.push_back(absl::StrCat("node ", node.name,
+                                 " has answered calls that forked shards lack, and they would be "
+                                 "lost: see `troupe resolve-fork`"));
+  }
+  return absl::StrJoin(risks, "; ");
+}
+
 }  // namespace
 
 OperatorService::OperatorService(Self& self, ControlLinks& links, GossipShell& gossip,
@@ -148,6 +170,7 @@ kj::Promise<OperatorReply> OperatorService::Perform(OperatorRequest request) {
         if (request.kind == OperatorRequest::Kind::kRemoveNode)
           return Remove(std::move(request), 0);
         if (request.kind == OperatorRequest::Kind::kRaiseLevel) return Raise(request.level);
+        if (request.kind == OperatorRequest::Kind::kResolveFork) return ResolveFork(request.node);
         if (request.kind == OperatorRequest::Kind::kSetMemo)
           return Execute({std::move(request.memo)}, {});
         return RecoverShards(std::move(request.shards));
@@ -200,6 +223,32 @@ kj::Promise<OperatorReply> OperatorService::RecoverShards(std::vector<ShardId> s
     commands.push_back(Recover{id, map.shards[id].lineage});
   }
   self_.log().Warning("an operator recovers lost shards, empty", {{"shards", shards.size()}});
+  return Execute(std::move(commands), std::move(shards));
+}
+
+kj::Promise<OperatorReply> OperatorService::ResolveFork(const std::string& keep) {
+  const ClusterState& map = *maps_.map();
+  std::vector<ReplicaId> kept;
+  for (const auto name : absl::StrSplit(keep, ',', absl::SkipEmpty())) {
+    const NodeEntry* node = map.FindNode(std::string(name));
+    if (node == nullptr || !HasForkedReplica(map, node->boot))
+      return Refusal(absl::StrCat("no node ", name, " has a forked replica: see `troupe status`"));
+    if (node->state != NodeState::kUp)
+      return Refusal(absl::StrCat("node ", name, " is ", Name(node->state), ": start it first"));
+    kept.push_back(node->boot);
+  }
+  std::vector<Command> commands;
+  std::vector<ShardId> shards;
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ShardEntry& shard = map.shards[id];
+    const auto first = std::ranges::find_first_of(kept, shard.forked);
+    if (shard.forked.empty() || (!kept.empty() && first == kept.end())) continue;
+    commands.push_back(SettleFork{id, shard.settled, kept.empty() ? 0 : *first});
+    shards.push_back(id);
+  }
+  if (shards.empty()) return Refusal("no shard is forked: there is nothing to resolve");
+  self_.log().Warning("an operator resolves a fork",
+                      {{"shards", shards.size()}, {"keep", keep.empty() ? "current" : keep}});
   return Execute(std::move(commands), std::move(shards));
 }
 
@@ -500,10 +549,12 @@ kj::Promise<OperatorReply> OperatorService::RemoveRunning(const NodeEntry& node,
         " too few replicas would be left: first start that node again, or remove it")));
   }
   if (!confirmed) {
+    const std::string risks = RisksOfRemoval(map, node);
     return Refusal(absl::FailedPreconditionError(
         absl::StrCat("node ", node.name,
                      " is running: add --yes, and it hands over all that it has and leaves the "
-                     "cluster for good. To restart it, just stop it")));
+                     "cluster for good. To restart it, just stop it",
+                     risks.empty() ? "" : ". Note that ", risks)));
   }
   const OperatorReply under_way = Refusal(absl::AbortedError(
       absl::StrCat("node ", node.name, " is handing over its vote and its replicas")));
@@ -528,12 +579,17 @@ absl::Status OperatorService::CheckRemoval(const NodeEntry& node, bool confirmed
         last, " shards have no replica on a running node, and wait for node ", node.name,
         ": start it again, or first give them up with `troupe declare-lost`"));
   }
-  if (!confirmed && HasElectableReplica(seen, node.boot)) {
+  if (confirmed) return absl::OkStatus();
+  const std::string risks = RisksOfRemoval(*maps_.map(), node);
+  if (HasElectableReplica(seen, node.boot)) {
     return absl::FailedPreconditionError(
         absl::StrCat("some shards have too few replicas, and still count on that of node ",
-                     node.name, ": start it again, or add --yes to give up its replicas"));
+                     node.name, ": start it again, or add --yes to give up its replicas",
+                     risks.empty() ? "" : ". Note that ", risks));
   }
-  return absl::OkStatus();
+  if (risks.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(risks, ". Add --yes to remove it all the same"));
 }
 
 kj::Promise<OperatorReply> OperatorService::Remove(OperatorRequest request, int steps) {

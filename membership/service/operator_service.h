@@ -61,6 +61,7 @@ class OperatorService {
   kj::Promise<OperatorReply> End();
   kj::Promise<OperatorReply> Raise(uint32_t level);
   kj::Promise<OperatorReply> RecoverShards(std::vector<ShardId> shards);
+  kj::Promise<OperatorReply> ResolveFork(const std::string& keep);
   kj::Promise<OperatorReply> DeclareShardsLost(std::vector<ShardId> shards);
   kj::Promise<OperatorReply> Execute(std::vector<Command> commands, std::vector<ShardId> shards);
   // Removes a node step by step. `steps` says how many were tried.

@@ -47,6 +47,13 @@ void Announcer::OnOutdated(const std::string& detail) {
   CastOut(detail);
 }
 
+void Announcer::OnForked(const std::string& node) {
+  if (self_.leaving) return;
+  CastOut("node " + node +
+          " has a cluster map with another history, because old copies of data directories were "
+          "put back; this node takes that map, and keeps its replicas");
+}
+
 void Announcer::CastOut(const std::string& why) {
   if (cast_out_) return;
   cast_out_ = true;

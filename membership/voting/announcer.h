@@ -39,6 +39,8 @@ class Announcer {
   // Call this when another node refuses this process, because the process does not know of a
   // recovery of the cluster. `detail` is the reason that the other node gave.
   void OnOutdated(const std::string& detail);
+  // Call this when `node` has a cluster map that has forked from this node's, and wins.
+  void OnForked(const std::string& node);
   // Call this when this process has created a cluster alone, but belongs to the cluster at
   // `addresses`.
   void OnMeantCluster(const std::string& why, std::vector<std::string> addresses);

@@ -75,6 +75,8 @@ kj::Promise<void> RegisterShell::OnVoterRequest(wire::VoterRequest::Reader in,
   const VoterId ours = self_.voter();
   if (message->to != ours) return kj::READY_NOW;  // Meant for an earlier process of this name.
   if (!VotesIn(message->generation)) return kj::READY_NOW;
+  if (maps_.map() != nullptr && AreForked(message->history, HistoryOf(*maps_.map())))
+    return kj::READY_NOW;
   voter_.Enter(message->generation);
   auto voted = kj::newPromiseAndFulfiller<std::optional<VoterReply>>();
   auto fulfiller = std::make_shared<decltype(voted.fulfiller)>(kj::mv(voted.fulfiller));
@@ -125,7 +127,8 @@ void RegisterShell::Send(const RegisterProposer::Send& send) {
   }
   const std::string& node = send.to.node;
   auto request = links_.To(node).voteRequest();
-  Write(AddressedRequest{send.to, send.request, maps_.map()->generation}, request);
+  Write(AddressedRequest{send.to, send.request, maps_.map()->generation, HistoryOf(*maps_.map())},
+        request);
   auto take = [this, send](auto&& results) {
     if (!results.hasReply()) return OnVoted(send, std::nullopt);
     auto message = codec::Read<AddressedReply>(results.getReply());
