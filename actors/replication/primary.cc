@@ -92,7 +92,9 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   // The batch that reconciles the replicas is the first of its epoch (P3.9).
   TROUPE_INVARIANT(led_.log.newest() == 0, led_.log.newest());
   RecycledString& batch = led_.log.Begin();
+  NoteGap(now, batch);
   for (const ActorId& actor : DifferingActors(replica_.store, reports)) {
+    if (replica_.store.VersionOf(actor) == NextVersion()) continue;
     replica_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
   }
   EndBatch(now);
@@ -102,6 +104,19 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   }
   SyncPeers();
   Progress(now, out);
+}
+
+// Notes in the first batch where this epoch goes on from, if a replica is away that may have later
+// batches (P3.34).
+void Primary::NoteGap(absl::Time now, RecycledString& batch) {
+  if (!replica_.on_disk() || !replica_.view.keeps_forks || !replica_.view.lacks_replica) return;
+  HistoryGaps gaps(replica_.store);
+  gaps.Add({led_.began_at, led_.epoch});
+  const ActorId row = HistoryGaps::RowOfGaps();
+  const std::string state = gaps.Encode();
+  const ActorUpdate image{.actor = row, .version = NextVersion(), .state = state};
+  replica_.store.Apply(now, image);
+  image.AppendTo(batch);
 }
 
 // Reads the reported actors from the disk, or a cold one would count as erased (P3.29). Returns
@@ -207,6 +222,12 @@ absl::Status Primary::Admit(CallKind kind) const {
   }
   if (absl::Status status = handover_.Admit(kind); !status.ok()) return status;
   if (kind == CallKind::kReadOnly) return absl::OkStatus();
+  if (!entry().forked.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "shard ", replica_.shard,
+        " is forked, and refuses changes until an operator chooses one of its histories: see "
+        "`troupe status`"));
+  }
   if (replica_.no_room && in_sync_.EnoughHaveRoom()) {
     return absl::UnavailableError(absl::StrCat(
         "shard ", replica_.shard, ": the disk here is full, another replica takes over"));
@@ -428,7 +449,7 @@ void Primary::BeginLearners() {
   if (led_.collecting()) return;
   for (ReplicaId replica : entry().learners) {
     auto it = peers_.find(replica);
-    if (it == peers_.end()) continue;
+    if (it == peers_.end() || it->second.forked || Contains(entry().forked, replica)) continue;
     if (!HasMemoryToLearn(replica)) {
       if (it->second.stage == Peer::Stage::kSnapshot) it->second.Reset();
       continue;
@@ -459,7 +480,40 @@ bool Primary::HasMemoryToLearn(ReplicaId learner) const {
   return replica_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
 }
 
+// Returns the gap in this replica's history from which the reporting replica has an acknowledged
+// batch, unless an operator has given up that batch (P3.34).
+std::optional<HistoryGap> Primary::FindFork(const Report& report) const {
+  if (!replica_.on_disk() || !replica_.view.keeps_forks) return std::nullopt;
+  // An unchecked primary has not gone on yet, and hands over to a replica that is ahead (P3.27).
+  if (replica_.unchecked || report.position.epoch < entry().settled) return std::nullopt;
+  HistoryGaps gaps(replica_.store);
+  gaps.Add({led_.began_at, led_.epoch});
+  return gaps.Find(report.mark);
+}
+
+// Called with the last chunk of a report. Returns true if the replica must not get data now.
+bool Primary::HoldsFork(ReplicaId from, Peer& peer, const Report& report, ReplicaEffects& out) {
+  const std::optional<HistoryGap> gap = FindFork(report);
+  if (!led_.collecting()) {
+    // Only a full report shows all that another history has changed.
+    if (peer.scope != Scope::kAll && (gap || report.position.epoch < entry().settled)) {
+      peer.BeginReport(++last_request_, Scope::kAll);
+      return true;
+    }
+    if (!gap || !gap->HasChangeOf(peer.report.report().entries)) return false;
+    peer.Reset();
+  }
+  if (!gap) return false;
+  peer.forked = true;
+  out.propose.push_back(ReportFork{replica_.shard, led_.epoch, from});
+  return true;
+}
+
 void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, ReplicaEffects& out) {
+  if (report.request == 0) {  // From a replica that the map does not list.
+    if (FindFork(report)) out.propose.push_back(ReportFork{replica_.shard, led_.epoch, from});
+    return;
+  }
   auto it = peers_.find(from);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
@@ -467,14 +521,15 @@ void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, Rep
   if (peer.stage != Peer::Stage::kReporting || peer.listing != nullptr) return;
   peer.report.Take(report);
   peer.progress = now;
-  if (!peer.report.whole()) return;
+  if (!peer.report.whole() || HoldsFork(from, peer, report, out)) return;
   if (led_.collecting()) {
     peer.stage = Peer::Stage::kReported;
     TryReconcile(now, out);
   } else {
     // The learner knows of an acknowledged batch that this replica never had (P3.27).
     const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
-    if (lacks && replica_.on_disk()) out.set_back.push_back(replica_.self);
+    if (lacks && replica_.on_disk() && !replica_.view.keeps_forks)
+      out.set_back.push_back(replica_.self);
     if (!peer.began_empty && peer.scope == Scope::kAll)
       peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
@@ -732,6 +787,8 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
   BeginLearners();
   for (auto& [id, peer] : peers_) {
     ReadForLearner(peer);
+    if (peer.forked && !Contains(entry().forked, id) && now >= NextHeartbeat(id, peer))
+      out.propose.push_back(ReportFork{replica_.shard, led_.epoch, id});
     if (peer.listing != nullptr) peer.progress = now;  // Its report is here.
     const bool waits = peer.stage == Peer::Stage::kReporting || peer.awaited();
     const bool overdue =
