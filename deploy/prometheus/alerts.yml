@@ -98,6 +98,12 @@ groups:
         annotations:
           summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have lost all their replicas"
 
+      - alert: TroupeShardsForked
+        expr: max by(cluster) (troupe_cluster_shards_forked and on(instance) troupe:newest) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have two histories, and refuse writes"
+
       - alert: TroupeReplicasMissing
         expr: max by(cluster) (troupe_cluster_shards_incomplete and on(instance) troupe:newest) > 0
         for: 15m

@@ -30,6 +30,7 @@
 #include "troupe/membership/service/operator_service.h"
 #include "troupe/membership/voting/announcer.h"
 #include "troupe/membership/voting/confirm_rounds.h"
+#include "troupe/membership/voting/fork_watch.h"
 #include "troupe/membership/voting/map_record.h"
 #include "troupe/membership/voting/map_spread.h"
 #include "troupe/membership/voting/register_shell.h"
@@ -182,6 +183,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   CrashReports crashes;
   JoinCheck join_check;
   Stranded stranded;
+  ForkWatch forks;
   OperatorService operator_service;
   Joiner joiner;
   Coordination coordination;
@@ -254,6 +256,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       crashes(self, maps, shell, evidence, announcer),
       join_check(self, links, maps, evidence),
       stranded(self, links, gossip, maps, shell, evidence),
+      forks(self, links, maps, announcer, [this] { return self.boot != 0 && !stranded.now(); }),
       operator_service(self, links, gossip, maps, shell,
                        static_cast<OperatorService::Owner&>(*this)),
       joiner(self, links, gossip, maps, shell, announcer, static_cast<Joiner::Owner&>(*this)),
@@ -312,6 +315,7 @@ void Membership::Impl::OnPrepared() {
 void Membership::Impl::EverySecond() {
   link_keeper.Update();
   clocks.EverySecond();
+  forks.EverySecond();
   coordination.Look();
   operator_service.LookAfterCopies();
   announcer.TellIfForgotten();
@@ -348,7 +352,8 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
     self.log().Warning("cluster map not taken",
                        {{"reason", std::string(adopted.status().message())}});
     // If the voters have gone on from old disks, they may have given this node's version to a
-    // different map, so that their differences never fit (P3.27).
+    // different map, so that their differences never fit (P2.16).
+    forks.OnMapRefused();
     if (base != 0) spread.WantWhole();
   } else if (*adopted) {
     Taken(before);
@@ -448,6 +453,10 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
     node().operator_service.OnSurvey(peer_, call.getParams().getGeneration(), call.getResults());
     return kj::READY_NOW;
   }
+  kj::Promise<void> standing(StandingContext call) override {
+    node().forks.Answer(call.getResults());
+    return kj::READY_NOW;
+  }
   kj::Promise<void> clock(ClockContext call) override {
     node().clocks.Answer(call.getResults());
     return kj::READY_NOW;
@@ -484,6 +493,7 @@ void Membership::Impl::OnTraffic(const Introduction& peer) {
 }
 
 void Membership::Impl::OnDialedUp(const std::string& node) {
+  forks.OnDialedUp(node);
   spread.OnDialedUp(node);
   link_keeper.OnDialedUp(node);
   clocks.OnDialedUp();

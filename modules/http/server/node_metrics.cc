@@ -84,6 +84,10 @@ void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText
   out.Add("troupe_cluster_shards_without_primary", "gauge",
           "Shards whose actors cannot be called until a node comes back.", without_primary);
   out.Add("troupe_cluster_shards_lost", "gauge", "Shards that have lost all their replicas.", lost);
+  const auto is_forked = [](const ShardEntry& shard) { return !shard.forked.empty(); };
+  out.Add("troupe_cluster_shards_forked", "gauge",
+          "Shards that refuse writes until an operator chooses one of their histories.",
+          static_cast<double>(std::ranges::count_if(map.shards, is_forked)));
   out.Add("troupe_cluster_replicas_arriving", "gauge", "Replicas that are being made on some node.",
           moves);
   const auto is_recent = [wall_now](const Bug& bug) { return bug.IsRecentCrash(wall_now); };

@@ -275,6 +275,22 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+void FindForks(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.forked_shards.empty()) return;
+  const bool one = report.forked_shards.size() == 1;
+  const std::string names = JoinNames(report.forked_nodes);
+  out.push_back(
+      {Grade::kBad,
+       absl::StrCat(Count(report.forked_shards.size(), "shard"),
+                    one ? " is forked, and refuses" : " are forked, and refuse",
+                    " writes: the cluster went on from outdated disks, which lack answered calls "
+                    "that are on ",
+                    names),
+       absl::StrCat("Both histories are kept. Choose one: `troupe resolve-fork --keep ",
+                    QuoteForShell(absl::StrJoin(report.forked_nodes, ",")),
+                    "` gives up the calls since the fork, and `--keep-current` those on ", names)});
+}
+
 void FindShards(const StatusReport& report, std::vector<Finding>& out) {
   if (report.lost > 0) {
     out.push_back({Grade::kBad, absl::StrCat(Count(report.lost, "shard"),
@@ -606,6 +622,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   std::vector<Finding> out;
   FindNoMajority(report, out);
   FindUnfinishedRestore(report.restoration, out);
+  FindForks(report, out);
   FindSlow(report, out);
   FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
   FindCrashingBuilds(report, out);

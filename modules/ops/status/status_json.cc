@@ -153,6 +153,8 @@ Json JsonOfShards(const StatusReport& report) {
                        {"lost", report.lost},
                        {"waiting_shards", report.waiting_shards},
                        {"lost_shards", report.lost_shards},
+                       {"forked_shards", report.forked_shards},
+                       {"forked_nodes", report.forked_nodes},
                        {"stalled_shards", stalled},
                        {"starting", report.starting},
                        {"under_replicated", report.under_replicated},

@@ -37,7 +37,8 @@ void FindMoves(const ClusterState& map, StatusReport& report) {
       return !replica_nodes.IsUp(replica);
     });
     const Why why = balanced.contains(id) ? Why::kBalance : drains ? Why::kDrain : Why::kRepair;
-    for (ReplicaId replica : shard.learners) count(What::kReplicas, why, replica);
+    for (ReplicaId replica : Difference(shard.learners, shard.forked))
+      count(What::kReplicas, why, replica);
   }
   for (const WantedMove& move : PlanMoves(map, kPrimariesCounted)) {
     count(What::kPrimaries, replica_nodes.IsUp(move.from) ? Why::kBalance : Why::kDrain, move.to);

@@ -7,6 +7,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/removal.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/printable.h"
 
@@ -73,7 +74,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
     row.primaries += shard.primary == node.boot;
     row.replicas += Contains(shard.isr, node.boot);
     row.reserved += Contains(shard.reserved, node.boot);
-    row.learners += Contains(shard.learners, node.boot);
+    row.learners += Contains(shard.learners, node.boot) && !Contains(shard.forked, node.boot);
   }
   row.types = NamesOf(node.types, map);
   for (const Bug& bug : map.bugs) {
@@ -91,6 +92,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
 
 void CountShards(const ClusterState& map, StatusReport& report) {
   for (const auto& node : map.nodes) {
+    if (HasForkedReplica(map, node.boot)) report.forked_nodes.push_back(node.name);
     report.nodes_up += node.state == NodeState::kUp;
     report.hosting_nodes_up += node.state == NodeState::kUp && node.hosts();
   }
@@ -106,12 +108,16 @@ void CountShards(const ClusterState& map, StatusReport& report) {
     if (shard.state == ShardState::kLost) report.lost_shards.push_back(id);
     report.no_primary += shard.state == ShardState::kNoPrimary;
     report.lost += shard.state == ShardState::kLost;
+    ++report.isr_sizes[shard.isr.size()];
+    if (!shard.forked.empty()) {  // No replica is being made for it.
+      report.forked_shards.push_back(id);
+      continue;
+    }
     report.under_replicated += shard.isr.size() < wanted[map.RoleOf(id)];
     report.awaiting += shard.isr.size() < wanted[map.RoleOf(id)] && shard.learners.empty() &&
                        !shard.reserved.empty();
     if (shard.primary != 0 && shard.isr.size() < map.min_isr(id))
       ++(wanted[map.RoleOf(id)] < map.min_isr(id) ? report.unwritable : report.catching_up);
-    ++report.isr_sizes[shard.isr.size()];
   }
 }
 

@@ -177,6 +177,9 @@ struct StatusReport {
   // Numbers of the shards without a primary, as `troupe declare-lost` expects them.
   std::vector<ShardId> waiting_shards;
   std::vector<ShardId> lost_shards;
+  // Shards that refuse changes because they have two histories, and the nodes with the other one.
+  std::vector<ShardId> forked_shards;
+  std::vector<std::string> forked_nodes;
   std::vector<StalledShard> stalled;  // Sorted by shard number.
   // Number of shards that their primary in the map does not serve yet. It may still lack that map.
   uint64_t starting = 0;
@@ -221,13 +224,14 @@ struct StatusReport {
   bool blind() const;
 
   bool serves_all() const {
-    return no_primary + lost + unwritable + catching_up == 0 && unled.empty() && stalled.empty();
+    return forked_shards.empty() && no_primary + lost + unwritable + catching_up == 0 &&
+           unled.empty() && stalled.empty();
   }
   // Returns true if each shard has a primary that answers, each shard has as many replicas as are
   // possible, and no node is in `gone`.
   bool shards_are_whole() const {
-    return no_primary == 0 && lost == 0 && unwritable == 0 && under_replicated == 0 &&
-           starting == 0 && gone.empty() && stalled.empty();
+    return forked_shards.empty() && no_primary == 0 && lost == 0 && unwritable == 0 &&
+           under_replicated == 0 && starting == 0 && gone.empty() && stalled.empty();
   }
   // Returns true if also no node is down or draining. Then any one node may be stopped.
   bool healthy() const { return shards_are_whole() && nodes_up == nodes.size(); }

@@ -104,6 +104,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     if (n > 0) absl::StrAppend(&troubles, troubles.empty() ? "" : ", ", n, " ", what);
   };
   add(report.lost, "LOST");
+  add(report.forked_shards.size(), "forked");
   add(report.no_primary, "without a primary");
   add(report.unwritable, "with too few replicas for changes");
   add(report.stalled.size() + report.unled.size(), "that answer nobody");
@@ -133,6 +134,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
                     "  (", why, ")\n");
   };
   list(report.lost_shards, "lost     ", "see troupe recover");
+  list(report.forked_shards, "forked   ", "see troupe resolve-fork");
   list(report.waiting_shards, "waiting  ",
        "see troupe declare-lost, if the nodes that had them are lost");
   list(report.unled, "stalled  ", "too few of their replicas are there");
