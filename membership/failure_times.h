@@ -24,10 +24,13 @@ struct FailureTimes {
   absl::Duration silence_max = absl::Seconds(1.5);
   // A shard goes on without a replica whose disk has not finished a write for this long.
   absl::Duration disk_hangs = absl::Seconds(1.5);
-  // An answer or a disk write within this time never counts as slow. A CPU quota can stop a healthy
-  // process for nearly this long.
+  // A node is much slower than the others if its answers or its disk take twice as long as theirs,
+  // and this much more. Healthy machines differ by less.
+  absl::Duration margin = absl::Milliseconds(5);
+  // An answer or a disk write that takes longer than this is a strong sign of a slow node.
   absl::Duration prompt = absl::Milliseconds(100);
-  // A slow node gets its work back when it has been prompt for this long.
+  // A slow node gets its work back when it has been prompt for this long, or for up to five times
+  // as long if it was slow for long.
   absl::Duration probation = absl::Seconds(2);
   // A primary that has had too few replicas in sync for this long lets another replica try.
   absl::Duration resign = absl::Seconds(1);
@@ -47,9 +50,10 @@ struct FailureTimes {
   static FailureTimes For(const SwimOptions& swim) {
     const double factor = absl::FDivDuration(swim.probe_interval, SwimOptions().probe_interval);
     FailureTimes t;
-    for (absl::Duration* time : {&t.heartbeat, &t.silence, &t.silence_of_spare, &t.silence_max,
-                                 &t.disk_hangs, &t.prompt, &t.probation, &t.resign, &t.dial,
-                                 &t.connect, &t.probe, &t.answer, &t.evidence, &t.replaced}) {
+    for (absl::Duration* time :
+         {&t.heartbeat, &t.silence, &t.silence_of_spare, &t.silence_max, &t.disk_hangs, &t.margin,
+          &t.prompt, &t.probation, &t.resign, &t.dial, &t.connect, &t.probe, &t.answer, &t.evidence,
+          &t.replaced}) {
       *time *= factor;
     }
     return t;

@@ -48,6 +48,9 @@ struct ThreadTime {
   // Time in which the thread was ready to run but got no processor, because other threads used the
   // processors or because the container has a CPU limit.
   absl::Duration waited;
+  // Time in which the event loop did not wait for events. Unlike `ran`, it includes code that
+  // blocks. Valid only on the loop's own thread.
+  absl::Duration awake = {};
 };
 
 // What an event loop is doing at one moment.
@@ -101,8 +104,8 @@ class Host {
   // only if the loop has stopped.
   virtual bool PostControl(kj::Function<void()> work) = 0;
 
-  // Returns how this loop's thread has spent its time. All times are zero in simulation, and if
-  // Linux does not report them. A call takes 2 us.
+  // Returns how this loop's thread has spent its time. `ran` is zero in simulation. It and `waited`
+  // are zero if Linux does not report them. A call takes 2 us.
   virtual ThreadTime thread_time() const = 0;
   // Lets another thread see what this loop is doing. The loop must be running.
   virtual LoopSample Sample() const { return {}; }

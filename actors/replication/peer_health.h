@@ -8,7 +8,8 @@
 // A node is *silent* if it does not answer at all. The time limit follows its recent answers,
 // because a busy node that is removed from the ISR must catch up, and so gets even busier. A
 // node is *slow* if it does answer, but again and again much later than the other nodes. If all
-// nodes are late, none is slow. Rules: docs/protocol.md P3.10, P3.24 and P3.25.
+// nodes are late, none is slow, and neither is one that is only far away. Rules: docs/protocol.md
+// P3.10, P3.24 and P3.25.
 #pragma once
 
 #include <algorithm>
@@ -16,9 +17,13 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/actors/replication/slow_verdict.h"
+#include "troupe/actors/replication/slowness.h"
+#include "troupe/actors/replication/wait_gauge.h"
 #include "troupe/membership/failure_times.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -26,11 +31,15 @@ namespace troupe {
 
 // What a worker tells another node in each frame.
 struct HealthReport {
-  absl::Duration write;  // The sender's longest wait for its disk in its last round, or zero.
-  bool late = false;     // The sender's event loop has been late.
-  // The sender finds that the receiver's disk, or the network to the receiver, is slow.
+  absl::Duration write;  // The sender's typical wait for its disk in its last round, or zero.
+  absl::Duration late;   // How late its event loop has typically been in its last two rounds.
+  int busy_percent = 0;  // The share of that time in which the loop has worked.
+  // False while the sender gets snapshots. It then has more to do than the others, for a while.
+  bool comparable = true;
+  // The sender finds that the receiver's disk is slow, or that its answers are slow for a cause
+  // that would not move with a shard.
   bool your_disk = false;
-  bool your_network = false;
+  bool your_answers = false;
 };
 
 class PeerHealth {
@@ -63,49 +72,44 @@ class PeerHealth {
   // Returns true if the worker of `replica` is silent, although its kernel gets what is sent.
   bool StandsStill(ReplicaId replica) const;
   // Called for each frame in which `from` answers. `took` is set if the frame was timed.
-  void OnFrameAnswered(ReplicaId from, std::optional<absl::Duration> took);
-  void OnBatchesAnswered(ReplicaId from, absl::Duration took);
+  void OnFrameAnswered(absl::Time now, ReplicaId from, std::optional<absl::Duration> took);
+  void OnBatchesAnswered(absl::Time now, ReplicaId from, absl::Duration took);
 
   // ---- Slowness.
-  void OnOwnDisk(absl::Duration took) { own_disk_.Add(took); }
-  void OnOwnTick(absl::Duration late) { own_loop_.Add(late); }
+  // Sets the zone of `replica`, or nullopt if that is the zone of this node.
+  void SetOtherZone(ReplicaId replica, std::optional<std::string> zone) {
+    peers_[replica].other_zone = std::move(zone);
+  }
+  void OnOwnFlush(absl::Time now, absl::Duration took) { own_disk_.Add(now, took); }
+  // For any read or write of the disk, also one that is still under way. Only long ones count.
+  void OnOwnDisk(absl::Duration took) {
+    if (took > times_.prompt) own_disk_.RaiseTo(took);
+  }
+  void OnOwnTick(absl::Time now, absl::Duration late);
+  void OnOwnSnapshot(absl::Time now) { got_snapshot_ = now; }
   HealthReport ReportFor(ReplicaId to) const;
   // Returns true if the node has just begun to find this one slow.
-  bool OnReport(absl::Time now, ReplicaId from, const HealthReport& report);
-  // Ends the round of measurements if that is due, and returns the nodes that have become slow, or
-  // prompt again. Must be called at least once per heartbeat.
-  std::vector<ReplicaId> Judge(absl::Time now);
+  bool OnReport(ReplicaId from, const HealthReport& report);
+  // Must be asked at least once per heartbeat. If it returns true, call Judge().
+  bool RoundIsOver(absl::Time now) const { return now >= round_began_ + 2 * times_.heartbeat; }
+  // Ends the round of measurements, in which this worker has worked for `busy_percent` of the time.
+  // Returns the nodes that have become slow, or prompt again.
+  std::vector<ReplicaId> Judge(absl::Time now, int busy_percent);
+  // Returns true if the worker should flush its log although it has nothing to write. While some
+  // disk counts as slow, all must be measured, or it would get its work back whenever writes pause.
+  bool WantsFlush() const;
 
   // A slow disk matters only to the replicas that are on it.
   enum class Kept : uint8_t { kInMemory, kOnDisk };
   bool IsSlow(ReplicaId replica, Kept kept) const;
   // Returns true if `replica` finds this node slow, for a reason that would not move with a shard.
   bool FindsUsSlow(ReplicaId replica, Kept kept) const;
-  // Returns a text that can follow the node's name, such as "is much slower than the other nodes:
-  // its disk takes 300 ms". It is empty if the node is not slow.
-  std::string WhySlow(ReplicaId replica) const;
+  std::optional<Slowness> WhySlow(ReplicaId replica) const;  // Nothing if it is not slow.
   // Returns how long a write to the disk of `replica`, which may be this node, can take before the
   // disk counts as hanging. That is longer while the other disks are slow, too.
   absl::Duration DiskLimit(ReplicaId replica) const;
 
  private:
-  // Measures one kind of wait in rounds of two heartbeats. Only the longest wait of a round counts.
-  struct Gauge {
-    std::optional<absl::Duration> open;  // The longest wait of the present round.
-    std::optional<absl::Duration> last;  // That of the round that has just ended.
-    absl::Duration newest, before;       // Those of the last two rounds that had a wait.
-    absl::Time measured = absl::InfinitePast();
-
-    void Add(absl::Duration wait) { open = std::max(open.value_or(wait), wait); }
-    void EndRound(absl::Time now);
-  };
-  struct Verdict {
-    int score = 0;  // Rises with bad rounds, and falls with good ones.
-    bool slow = false;
-    absl::Duration wait;                     // Of the last bad round.
-    absl::Time last = absl::InfinitePast();  // When the score was last at its limit.
-    int relapses = 0;  // Each doubles the time for which the node counts as slow.
-  };
   struct Peer {
     absl::Time window_began = absl::InfinitePast();
     absl::Duration slowest;         // The slowest answer since window_began.
@@ -121,22 +125,31 @@ class PeerHealth {
     std::optional<Silence> told;  // What OnHeartbeat() has returned for the present silence.
     bool stands_still = false;
 
-    Gauge answers, disk;
+    std::optional<std::string> other_zone;
+    WaitGauge answers, disk;
     absl::Time busy = absl::InfinitePast();  // The last round in which it has answered batches.
-    Verdict of_answers, of_disk;
+    SlowVerdict of_answers, of_disk;
     HealthReport report;
-    absl::Time said_late = absl::InfinitePast();
-    bool loop_is_cause = false;  // The node's event loop was late when its answers were.
+    bool reported = false;  // `report` is of the present round.
   };
 
   // Returns nothing if the gauge has measured nothing lately.
-  std::optional<absl::Duration> Recent(const Gauge& gauge) const;
-  std::optional<absl::Duration> Usual(Gauge Peer::*gauge, ReplicaId but) const;
-  bool Weigh(ReplicaId replica, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict);
+  std::optional<absl::Duration> Recent(const WaitGauge& gauge) const;
+  bool IsBusy(const Peer& peer) const { return peer.busy > round_began_ - times_.probation; }
+  std::optional<absl::Duration> Usual(WaitGauge Peer::*gauge, ReplicaId but) const;
+  absl::Duration DistanceTo(const Peer& peer) const;
+  bool IsCommon(ReplicaId replica, absl::Duration wait) const;
+  bool HasMoreWork(ReplicaId replica) const;
+  bool IsMuchLonger(absl::Duration wait, absl::Duration usual, const SlowVerdict& verdict) const;
+  void WeighAnswers(ReplicaId replica, Peer& peer);
+  void WeighDisk(ReplicaId replica, Peer& peer);
 
   const FailureTimes times_;
   std::map<ReplicaId, Peer> peers_;
-  Gauge own_loop_, own_disk_;
+  WaitGauge own_loop_, own_disk_;
+  HealthReport own_;  // What this worker says about itself.
+  int last_busy_percent_ = 0;
+  absl::Time got_snapshot_ = absl::InfinitePast();
   absl::Time round_began_ = absl::InfinitePast();
 };
 

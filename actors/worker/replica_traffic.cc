@@ -21,6 +21,14 @@ constexpr size_t kSnapshotFrameBytes = 256 << 10;
 // The pause after a frame with snapshots, as a multiple of the time from sending the frame until
 // its acknowledgement.
 constexpr int kPauses = 2;
+// A node that gets larger frames than the others is not slow for that. It may need this long for
+// each byte, which is 50 MB per second.
+constexpr int64_t kNanosecondsPerByte = 20;
+constexpr uint32_t kLateMicros = 50'000;  // See FrameHead::late.
+
+uint32_t MicrosInFrame(absl::Duration time) {
+  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Microseconds(time), 0, UINT32_MAX));
+}
 
 bool TakesMessages(const LocalShard* local_shard) {
   return local_shard != nullptr && !local_shard->restoring();
@@ -48,6 +56,8 @@ void ReplicaTraffic::OnMap() {
     Peer* peer = PeerOf(node.name);
     if (peer == nullptr)
       peer = peers_.emplace_back(std::make_unique<Peer>(*this, node.name, node.boot)).get();
+    const bool far = own != nullptr && node.zone != own->zone;
+    health.SetOtherZone(node.boot, far ? std::optional(node.zone) : std::nullopt);
     if (node.addresses.empty()) continue;
     links_.Want(node.name, node.addresses.front(), node.boot);
     peer->link = links_.Find(node.name);
@@ -84,6 +94,7 @@ void ReplicaTraffic::Peer::Disconnect() {
   link = nullptr;
   rounds.Disconnect();
   snapshots_in_flight = 0;
+  bytes_in_flight = 0;
   learner_bytes = kLearnerBytesAtFirst;
   fastest_answer = absl::InfiniteDuration();
 }
@@ -164,25 +175,43 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const Peer& peer) {
 
 void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
   PeerHealth& health = local_shards_.health();
-  health.OnOwnTick(late);
-  for (ReplicaId replica : health.Judge(now)) {
+  health.OnOwnTick(now, late);
+  if (!health.RoundIsOver(now)) return;
+  for (ReplicaId replica : health.Judge(now, MeasureBusyPercent(now))) {
     AskAgain(replica);
     const NodeEntry* node = self_.map->FindBoot(replica);
     if (node == nullptr) continue;
-    if (const std::string why = health.WhySlow(replica); why.empty()) {
-      self_.host.log().Info("a slow node is prompt again", {{"name", node->name}});
-    } else {
+    if (const auto slowness = health.WhySlow(replica)) {
       self_.host.log().Warning("shards go on without a slow node, where they can",
-                               {{"reason", absl::StrCat(node->name, " ", why)}});
+                               {{"reason", absl::StrCat(node->name, " ", slowness->why)}});
+    } else {
+      self_.host.log().Info("a slow node is prompt again", {{"name", node->name}});
     }
+  }
+  if (flush_ == Flush::kDone) {
+    flush_ = Flush::kNone;
+  } else if (flush_ == Flush::kNone && !local_shards_.no_room() && health.WantsFlush()) {
+    flush_ = Flush::kAskedFor;
+    local_shards_.disk().FlushToMeasure();
   }
 }
 
-std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
-  std::map<std::string, std::string> slow;
+// Returns the share of the time since the last call in which this worker has run or blocked. To
+// wait for a processor is no work.
+int ReplicaTraffic::MeasureBusyPercent(absl::Time now) {
+  const ThreadTime times = self_.host.thread_time();
+  const ThreadTime then = std::exchange(times_when_judged_, times);
+  const absl::Duration worked =
+      std::max(times.ran - then.ran, times.awake - then.awake - (times.waited - then.waited));
+  const double share = absl::FDivDuration(worked, now - std::exchange(judged_, now));
+  return static_cast<int>(100 * std::clamp(share, 0.0, 1.0));
+}
+
+std::map<std::string, Slowness> ReplicaTraffic::SlowNodes() const {
+  std::map<std::string, Slowness> slow;
   for (const auto& peer : peers_) {
-    if (auto why = local_shards_.health().WhySlow(peer->replica()); !why.empty())
-      slow[peer->node] = std::move(why);
+    if (auto slowness = local_shards_.health().WhySlow(peer->replica()))
+      slow[peer->node] = *std::move(slowness);
   }
   return slow;
 }
@@ -219,6 +248,8 @@ void ReplicaTraffic::SendReplies(FrameHead& head, std::string_view body) {
 }
 
 void ReplicaTraffic::OnFlushed(uint64_t entry) {
+  local_shards_.health().OnOwnFlush(self_.Now(), local_shards_.disk().last_flush_took());
+  flush_ = Flush::kDone;
   owed_.OnFlushed(
       entry, [this](Link* link, FrameHead head) { SendFrame(*link, head, {}); },
       [this](const auto& ack) { SendTo(ack.to, ack.message); });
@@ -266,6 +297,7 @@ void ReplicaTraffic::AddBatches(absl::Time now, Peer& peer) {
     LocalShard* const local_shard = local_shards_.Find(shard);
     return local_shard == nullptr || !local_shard->CollectFor(now, peer.rounds, peer.learner_bytes);
   });
+  peer.bytes_in_flight = peer.rounds.under_way() ? peer.rounds.unsent_bytes() : 0;
   peer.has_backlog = !peer.batches.list().empty();
 }
 
@@ -290,13 +322,16 @@ void ReplicaTraffic::SendFrame(Link& link, FrameHead& head, std::string_view bod
   if (head.number != 0) head.stamp = absl::ToUnixNanos(self_.Now());
   head.worker = static_cast<uint8_t>(self_.options.index);
   head.memory = static_cast<uint8_t>(self_.memory.level());
+  head.memory_limit_bytes = self_.memory.budget().limit_bytes();
   head.no_room = local_shards_.no_room();
   const HealthReport report = local_shards_.health().ReportFor(link.peer().boot);
-  head.late = report.late;
+  head.late_micros = MicrosInFrame(report.late);
+  head.late = head.late_micros > kLateMicros;
   head.your_disk = report.your_disk;
-  head.your_network = report.your_network;
-  head.write_micros = static_cast<uint32_t>(
-      std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX));
+  head.your_network = report.your_answers;
+  head.write_micros = MicrosInFrame(report.write);
+  head.busy_percent = static_cast<uint8_t>(report.busy_percent);
+  head.comparable = report.comparable;
   Spend(self_.host.clock(), Work::kState, body.size());
   link.stream().SendFlat(wire::KIND_REPLICA, sizeof head + body.size(), {}, [&](char* to) {
     std::memcpy(to, &head, sizeof head);
@@ -317,8 +352,8 @@ void ReplicaTraffic::OnFrame(Link& link, Frame& bytes) {
   if (PeerOf(from) != nullptr) {
     // Several workers of the peer may have links to this worker, and their reports on health would
     // contradict each other. So only one worker's reports count.
-    if (head.worker == self_.options.index) TakeHealth(now, from, head);
-    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(head.memory));
+    if (head.worker == self_.options.index) TakeHealth(from, head);
+    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(head.memory), head.memory_limit_bytes);
   }
   if (head.number != 0 || replies_.bytes() > 0) replies_.Answer(head, taken);
   if (taken.durable) owed_.Add(local_shards_.disk().last_entry(), &link, head);
@@ -330,8 +365,9 @@ void ReplicaTraffic::OnOwnFrame(const std::string& node, Frame& bytes) {
   if (peer == nullptr) return;
   const absl::Time now = self_.Now();
   TakeBody(now, peer->replica(), frame);
-  TakeHealth(now, peer->replica(), frame.head());
-  self_.memory.SetLevelOf(peer->replica(), static_cast<MemoryLevel>(frame.head().memory));
+  TakeHealth(peer->replica(), frame.head());
+  self_.memory.SetLevelOf(peer->replica(), static_cast<MemoryLevel>(frame.head().memory),
+                          frame.head().memory_limit_bytes);
   OnAnswer(now, *peer, frame);
 }
 
@@ -345,10 +381,17 @@ void ReplicaTraffic::OnForwarded(ReplicaId from, std::string_view frame) {
   if (replies_.bytes() > 0) replies_.Flush();
 }
 
-void ReplicaTraffic::TakeHealth(absl::Time now, ReplicaId from, const FrameHead& head) {
-  const HealthReport report{absl::Microseconds(head.write_micros), head.late != 0,
-                            head.your_disk != 0, head.your_network != 0};
-  if (local_shards_.health().OnReport(now, from, report)) AskAgain(from);
+void ReplicaTraffic::TakeHealth(ReplicaId from, const FrameHead& head) {
+  // A node of 1.0.0-rc.1 says only that it is late, and not why. It must keep its primaries.
+  const bool only_late = head.late != 0 && head.late_micros == 0;
+  const HealthReport report{.write = absl::Microseconds(head.write_micros),
+                            .late = only_late ? self_.options.replica.times.silence
+                                              : absl::Microseconds(head.late_micros),
+                            .busy_percent = only_late ? 100 : head.busy_percent,
+                            .comparable = head.comparable != 0,
+                            .your_disk = head.your_disk != 0,
+                            .your_answers = head.your_network != 0};
+  if (local_shards_.health().OnReport(from, report)) AskAgain(from);
 }
 
 // Handles what a frame on a link that this worker has opened says about the frames before it.
@@ -367,17 +410,21 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, const ReplicaFrame& fr
   if (round_has_ended && !peer.batches.list().empty()) end_turn_.RequestLast();
 
   PeerHealth& health = local_shards_.health();
-  if (head.taken == 0) return health.OnFrameAnswered(from, std::nullopt);
+  if (head.taken == 0) return health.OnFrameAnswered(now, from, std::nullopt);
   const absl::Duration took = now - std::min(now, absl::FromUnixNanos(head.stamp));
   health.OnAnswer(now, from, took);
+  const auto bytes = static_cast<int64_t>(peer.bytes_in_flight);
+  const absl::Duration waited =
+      took - std::min(took, absl::Nanoseconds(bytes * kNanosecondsPerByte));
   if (round_has_ended) {
+    peer.bytes_in_flight = 0;
     peer.OnBatchesAnswered(took);
-    health.OnBatchesAnswered(from, took);
+    health.OnBatchesAnswered(now, from, waited);
   } else if (head.taken == peer.snapshots_in_flight) {
-    health.OnFrameAnswered(from, std::nullopt);
+    health.OnFrameAnswered(now, from, std::nullopt);
     OnSnapshotsTaken(peer, took);
   } else {
-    health.OnFrameAnswered(from, took);
+    health.OnFrameAnswered(now, from, waited);
   }
 }
 
@@ -430,6 +477,7 @@ void ReplicaTraffic::TakeMessage(absl::Time arrived, ReplicaId from,
       early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
     return;
   }
+  if (std::holds_alternative<Snapshot>(message.body)) local_shards_.health().OnOwnSnapshot(arrived);
   // A waiting request must not be handled after this newer message.
   if (!early_.empty()) early_.erase(message.shard);
   // A follower may count a lease from any time after the primary has asked for it, so the time of

@@ -58,7 +58,7 @@ class ReplicaTraffic {
   void SendHeartbeats(absl::Time now);
   // Tells the primaries which nodes have become slow or prompt. `late` is the delay of this tick.
   void JudgePeers(absl::Time now, absl::Duration late);
-  std::map<std::string, std::string> SlowNodes() const;  // Why each slow node is slow, by its name.
+  std::map<std::string, Slowness> SlowNodes() const;  // Why each slow node is slow, by its name.
   // Returns the time at which SendHeartbeats() has something to do.
   absl::Time NextWork() const;
 
@@ -83,7 +83,8 @@ class ReplicaTraffic {
     // the link, so that a learner's backlog delays neither heartbeats nor the batches of other
     // shards.
     size_t learner_bytes = kLearnerBytesAtFirst;
-    bool has_backlog = false;  // The frame in flight has left batches behind.
+    bool has_backlog = false;    // The frame in flight has left batches behind.
+    size_t bytes_in_flight = 0;  // Of the frame with batches that is under way.
     absl::Duration fastest_answer = absl::InfiniteDuration();
 
     void OnBatchesAnswered(absl::Duration took);
@@ -108,6 +109,7 @@ class ReplicaTraffic {
   void EndTurn();
   void AskAgain(ReplicaId replica);
   void LookForSilence(absl::Time now, const Peer& peer);
+  int MeasureBusyPercent(absl::Time now);
   void AddBatches(absl::Time now, Peer& peer);
   void SendSnapshots(absl::Time now, Peer& peer);
   // Null unless `replica` is the current process of another node.
@@ -116,7 +118,7 @@ class ReplicaTraffic {
   void SendTo(ReplicaId replica, const ReplicaMessage& message);
   void SendReplies(FrameHead& head, std::string_view body);
   void SendFrame(Link& link, FrameHead& head, std::string_view body);
-  void TakeHealth(absl::Time now, ReplicaId from, const FrameHead& head);
+  void TakeHealth(ReplicaId from, const FrameHead& head);
   void OnAnswer(absl::Time now, Peer& peer, const ReplicaFrame& frame);
   TakenBatches TakeBody(absl::Time arrived, ReplicaId from, const ReplicaFrame& frame);
   void TakeMessage(absl::Time arrived, ReplicaId from, const ReplicaMessage& message);
@@ -136,6 +138,11 @@ class ReplicaTraffic {
   ShardList ending_;  // The contents of `touched_` when EndTurn() began.
   Deferred end_turn_{[this] { EndTurn(); }};
   absl::Time next_heartbeats_ = absl::InfinitePast();
+  // When the present round of PeerHealth began, and the worker's times then.
+  absl::Time judged_ = absl::InfinitePast();
+  ThreadTime times_when_judged_;
+  // The log has been flushed in this round, or a flush was asked for only to measure it.
+  enum class Flush : uint8_t { kNone, kAskedFor, kDone } flush_ = Flush::kNone;
 };
 
 }  // namespace troupe

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/call_times.h"
+#include "troupe/actors/replication/slowness.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/actors/shard/tally.h"
 #include "troupe/actors/worker/top_entry.h"
@@ -40,9 +41,9 @@ struct WorkerStatus {
   std::vector<LongTurn> long_turns = {};  // At most kLongTurnsShown for each worker.
   std::vector<TopEntry> top = {};
   LongestWait longest_wait = {};
-  std::string stuck_letters = {};                // See ShardChannels::trouble().
-  uint64_t refused_lately = 0;                   // Calls that were refused or late in the last 2 s.
-  std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
+  std::string stuck_letters = {};             // See ShardChannels::trouble().
+  uint64_t refused_lately = 0;                // Calls that were refused or late in the last 2 s.
+  std::map<std::string, Slowness> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
   uint64_t new_dead_letters = 0;  // How many have arisen on this worker since its start.

@@ -248,6 +248,10 @@ bool UvEventPort::poll() {
   return false;
 }
 
+kj::Duration UvEventPort::Awake() const {
+  return Now() - made_ - slept_nanoseconds_.load(std::memory_order_relaxed) * kj::NANOSECONDS;
+}
+
 void UvEventPort::wake() const { inbox_.Wake(); }
 
 bool UvEventPort::BeginRound(Sleep sleep) {
@@ -263,7 +267,15 @@ bool UvEventPort::Turn(Sleep sleep) {
           "machine and its clients after fork()");
   ArmTimer();
   const bool may_sleep = sleep == Sleep::kAllowed && inbox_.TrySleep();
-  uv_run(&handles_->loop, may_sleep ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+  if (may_sleep) {
+    const kj::TimePoint began = Now();
+    uv_run(&handles_->loop, UV_RUN_ONCE);
+    const int64_t slept = (Now() - began) / kj::NANOSECONDS;
+    slept_nanoseconds_.store(slept_nanoseconds_.load(std::memory_order_relaxed) + slept,
+                             std::memory_order_relaxed);
+  } else {
+    uv_run(&handles_->loop, UV_RUN_NOWAIT);
+  }
   BootClock::ForgetRecent();
   inbox_.RunSome();
   // Advances the KJ clock in every turn of the loop, even if no timer is set. KJ counts each new

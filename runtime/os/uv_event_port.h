@@ -53,6 +53,9 @@ class UvEventPort final : public kj::EventPort {
 
   // How often the loop has run out of events. Thread-safe.
   uint64_t pauses() const { return pauses_.load(std::memory_order_relaxed); }
+  // For how long the loop has done anything but wait for events. Thread-safe, but another thread
+  // takes the present wait for work.
+  kj::Duration Awake() const;
 
   bool wait() override;
   bool poll() override;
@@ -81,6 +84,8 @@ class UvEventPort final : public kj::EventPort {
   ExactTimer exact_timer_{timer_};
   bool uses_exact_timer_ = false;
   std::atomic<uint64_t> pauses_ = 0;
+  const kj::TimePoint made_ = timer_.now();
+  std::atomic<int64_t> slept_nanoseconds_ = 0;
   kj::EventLoop* events_ = nullptr;
   kj::TimePoint round_began_ = timer_.now();
   int late_polls_ = 0;  // Of this round.

@@ -57,8 +57,10 @@ ThreadTime UvHost::thread_time() const {
   const ssize_t n =
       Retrying([&] { return ::pread(schedstat_.get(), text.data(), text.size() - 1, 0); });
   int64_t ran = 0, waited = 0;
-  if (n <= 0 || std::sscanf(text.data(), "%" SCNd64 " %" SCNd64, &ran, &waited) != 2) return {};
-  return {absl::Nanoseconds(ran), absl::Nanoseconds(waited)};
+  if (n <= 0 || std::sscanf(text.data(), "%" SCNd64 " %" SCNd64, &ran, &waited) != 2)
+    ran = waited = 0;
+  const int64_t awake = loop_ == nullptr ? 0 : loop_->port.Awake() / kj::NANOSECONDS;
+  return {absl::Nanoseconds(ran), absl::Nanoseconds(waited), absl::Nanoseconds(awake)};
 }
 
 Id128 UvHost::RandomId() { return SystemRandomId(); }

@@ -35,7 +35,7 @@ class SimHost final : public Host {
   bool Post(kj::Function<void()> work) override;
   bool PostControl(kj::Function<void()> work) override;
   LoopSample Sample() const override { return {loop_.pauses(), loop_.blocker(), {}}; }
-  ThreadTime thread_time() const override { return {}; }
+  ThreadTime thread_time() const override { return {{}, loop_.waited(), loop_.awake()}; }
   kj::Promise<void> Offload(kj::Function<void()> work) override;
   kj::Promise<void> OffloadRead(kj::Function<void()> work) override;
 

@@ -100,6 +100,7 @@ kj::Promise<void> SimLoop::Block(UserCode code, absl::Duration time) {
   const int64_t length = std::min(absl::ToInt64Nanoseconds(time), kNoEvent / 2);
   auto begin = [this, &schedule, code, length, fulfiller = kj::mv(over.fulfiller)]() mutable {
     blocker_ = code;
+    awake_ += absl::Nanoseconds(length);
     BeBusy(length, schedule.now());
     // This entry is the first in the loop's line, so the code goes on before anything else runs.
     schedule.At(schedule.now(), SimEvent::kFault, *this,
@@ -151,8 +152,10 @@ void SimLoop::SpendOnSocket(size_t bytes) {
 void SimLoop::Spend(absl::Duration time) {
   if (time <= absl::ZeroDuration()) return;
   const SimComputer& computer = process_.computer();
-  BeBusy(absl::ToInt64Nanoseconds(time / (computer.speed * (1 - computer.tenant))),
-         process_.schedule().now());
+  const absl::Duration takes = time / (computer.speed * (1 - computer.tenant));
+  awake_ += takes;
+  if (computer.tenant > 0) waited_ += takes * computer.tenant;
+  BeBusy(absl::ToInt64Nanoseconds(takes), process_.schedule().now());
 }
 
 }  // namespace troupe::internal

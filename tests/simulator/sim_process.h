@@ -110,6 +110,9 @@ class SimLoop final : public SimThread, public Clock, public kj::Timer {
   // Returns the code for which Block() keeps the loop busy now, if any.
   UserCode blocker() const { return busy() ? blocker_ : UserCode(); }
   uint64_t pauses() const { return pauses_; }
+  // See ThreadTime. The loop waits for the processor while a tenant has it.
+  absl::Duration awake() const { return awake_; }
+  absl::Duration waited() const { return waited_; }
 
  private:
   bool busy() const { return busy_until() > process_.schedule().now(); }
@@ -125,6 +128,7 @@ class SimLoop final : public SimThread, public Clock, public kj::Timer {
   SimProcess& process_;
   UserCode blocker_;
   uint64_t pauses_ = 0;
+  absl::Duration awake_, waited_;
 };
 
 }  // namespace troupe::internal

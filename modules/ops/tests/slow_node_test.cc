@@ -1,6 +1,7 @@
 // A node that is much worse than the others loses its work, whatever the cause, and gets it back by
 // itself. If all nodes are slow, none loses anything. A machine that vanishes is replaced quickly.
 #include <algorithm>
+#include <array>
 
 #include "cluster_fixture.h"
 #include "seeds.h"
@@ -18,6 +19,8 @@ using absl::Seconds;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
+constexpr absl::Duration kProbation = Seconds(10);  // Of a node that has been slow for a while.
+
 class SlowNodeTest : public ClusterFixture {
  protected:
   using Times = std::vector<absl::Duration>;
@@ -28,6 +31,7 @@ class SlowNodeTest : public ClusterFixture {
     options.config.shards = shards;
     options.world.work = SimWork::Typical();
     options.world.log_lines_max = 100'000;
+    options.zones = zones_;
     Start(std::move(names), options);
     cluster_->Run(Seconds(2));
     const uint64_t type = durable_ ? capnp::typeId<Vault>() : capnp::typeId<Counter>();
@@ -36,10 +40,10 @@ class SlowNodeTest : public ClusterFixture {
     }
     cluster_->Run(Seconds(1));
   }
-  void StartDurableCalls() {
+  void StartDurableCalls(std::vector<std::string> names = {"a", "b", "c"}) {
     registry_.Host<VaultActor>({.durable = true});
     durable_ = true;
-    StartCalls();
+    StartCalls(std::move(names));
   }
   void Call(const ActorId& actor, uint64_t expected) {
     auto request = client_->Get<Counter>(actor.key).addRequest();
@@ -51,6 +55,7 @@ class SlowNodeTest : public ClusterFixture {
     tasks_.add(sent.then([this, actor, expected](uint64_t value) {
       EXPECT_EQ(value, expected) << actor.key;
       took_[actor].push_back(Now() - began_[actor.key]);
+      if (!calls_) return (void)began_.erase(actor.key);
       auto pause = ClientAccess(*client_).timer().afterDelay(20 * kj::MILLISECONDS);
       tasks_.add(pause.then([this, actor, expected] { Call(actor, expected + 1); }));
     }));
@@ -102,6 +107,8 @@ class SlowNodeTest : public ClusterFixture {
 
   bool durable_ = false;
   bool repeats_ = true;
+  bool calls_ = true;
+  std::map<std::string, std::string> zones_;
   std::map<std::string, absl::Time> began_;
   std::map<ActorId, Times> took_;
 };
@@ -147,7 +154,7 @@ TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableReplicasUntilItIsPrompt) {
   EXPECT_EQ(ReplicasOn("c"), 12u) << "the replicas in memory stay";
   EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: its disk takes"));
   cluster_->world().disk("c").Clear(SimDiskFault::kSlow);
-  EXPECT_TRUE(cluster_->AwaitStable(Seconds(6))) << cluster_->Describe();
+  EXPECT_TRUE(cluster_->AwaitStable(kProbation + Seconds(4))) << cluster_->Describe();
   cluster_->Run(Seconds(1));  // The client gets the map.
   EXPECT_THAT(Status(), HasSubstr("All is well"));
 }
@@ -229,7 +236,7 @@ TEST_P(SlowNodeTest, AnActorThatComputesDelaysNoActorOfAnotherNode) {
   EXPECT_LT(times[times.size() * 9 / 10], Milliseconds(10));
   EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a worker is late"));
   repeats_ = false;
-  EXPECT_TRUE(cluster_->AwaitStable(Seconds(4))) << cluster_->Describe();
+  EXPECT_TRUE(cluster_->AwaitStable(kProbation + Seconds(2))) << cluster_->Describe();
   EXPECT_EQ(cluster_->node("c").primaries(), primaries) << "the actor must not wander";
   EXPECT_EQ(Logged("without a slow node"), 2u);
 }
@@ -298,6 +305,193 @@ TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotMarkedDown) {
   EXPECT_EQ(Logged("marking a dead node down"), 0u);
 }
 
+// ---- Nodes that are slower by 10 to 200 ms
+
+class SlowerNodeTest : public SlowNodeTest {
+ protected:
+  // Starts durable calls on fast machines, and notes their median.
+  void Begin(std::vector<std::string> names = {"a", "b", "c"}) {
+    StartDurableCalls(std::move(names));
+    for (const auto& name : cluster_->names())
+      cluster_->world().disk(name).write_max = Milliseconds(1);
+    cluster_->Run(Seconds(3));
+    usual_ = MedianIn(Seconds(1));
+  }
+  absl::Duration MedianIn(absl::Duration time) {
+    const Times times = CallsIn(time);
+    return times[times.size() / 2];
+  }
+  // Makes `node` slower by `delay` for this cause, or prompt if that is zero.
+  void Delay(const std::string& cause, absl::Duration delay, const std::string& node = "c") {
+    SimWorld& world = cluster_->world();
+    if (cause == "disk") {
+      world.disk(node).slow_by = delay;
+      world.disk(node).Set(SimDiskFault::kSlow);
+    } else if (cause == "network") {
+      const SimLink link{SimLink().latency_min + delay / 2, SimLink().latency_max + delay / 2};
+      for (const auto& other : cluster_->names()) {
+        if (other != node) world.SetLink(other, node, link);
+      }
+    } else if (!std::exchange(pauses_[node], delay).has_value()) {
+      PauseAgainAndAgain(node);
+    }
+  }
+  void PauseAgainAndAgain(const std::string& node) {
+    const absl::Duration pause = *pauses_[node];
+    if (pause > absl::ZeroDuration()) cluster_->Pause(node);
+    cluster_->world().After(pause, [this, node, pause] {
+      if (pause > absl::ZeroDuration()) cluster_->Resume(node);
+      cluster_->world().After(Milliseconds(2), [this, node] { PauseAgainAndAgain(node); });
+    });
+  }
+  size_t DurableShards(const std::function<bool(const ShardEntry&, Boot)>& counts) {
+    const SharedMap map = cluster_->NewestMap();
+    size_t count = 0;
+    for (ShardId id = 0; id < map->shards.size(); ++id)
+      count += map->IsDurable(id) && counts(map->shards[id], map->FindNode("c")->boot) ? 1 : 0;
+    return count;
+  }
+  size_t InSyncOnC() {
+    return DurableShards([](const ShardEntry& shard, Boot c) { return Contains(shard.isr, c); });
+  }
+  // Node c has no durable work, stays out, and is named with the cause.
+  void ExpectLeftOut(const std::string& cause, absl::Duration time) {
+    EXPECT_EQ(InSyncOnC(), 0u) << cluster_->Describe();
+    const uint64_t version = MapVersion();
+    EXPECT_LT(MedianIn(time), 2 * usual_);
+    EXPECT_EQ(MapVersion(), version) << "no flapping";
+    EXPECT_EQ(Logged("is prompt again"), 0u);
+    EXPECT_THAT(Status(), ::testing::ContainsRegex("c is much slower[^\n.]*" + cause));
+  }
+
+  absl::Duration usual_;
+  std::map<std::string, std::optional<absl::Duration>> pauses_;
+};
+
+// The parameter is the seed, and chooses the cause and the delay.
+class EachCauseTest : public SlowerNodeTest {
+ protected:
+  const std::string cause_ = std::array{"disk", "network", "processor"}[GetParam() % 3];
+  const absl::Duration delay_ = Milliseconds(std::array{10, 30, 90, 200}[GetParam() % 4]);
+};
+
+TEST_P(EachCauseTest, ASlowerNodeLosesItsWorkInSecondsAndGetsItBack) {
+  Begin();
+  Delay(cause_, delay_);
+  cluster_->Run(Seconds(4));
+  ExpectLeftOut(cause_, Seconds(12));
+  Delay(cause_, absl::ZeroDuration());
+  EXPECT_TRUE(cluster_->AwaitStable(kProbation + Seconds(4))) << cluster_->Describe();
+  EXPECT_EQ(InSyncOnC(), 12u);
+}
+
+TEST_P(EachCauseTest, ANodeThatIsSlowInBurstsStaysOut) {
+  Begin();
+  const auto burst = Milliseconds(std::array{300, 1000, 2000, 3000, 5000}[GetParam() % 5]);
+  Every(burst, [this, slow = std::make_shared<bool>()] {
+    Delay(cause_, (*slow = !*slow) ? delay_ : absl::ZeroDuration());
+  });
+  cluster_->Run(Seconds(6));
+  ExpectLeftOut(cause_, Seconds(25));
+}
+
+TEST_P(EachCauseTest, NodesThatAreAllEquallySlowStay) {
+  Begin();
+  const uint64_t version = MapVersion();
+  for (const auto& name : cluster_->names()) {
+    cluster_->Run(Milliseconds(cluster_->world().random().Below(50)));
+    Delay(cause_, delay_, name);
+  }
+  cluster_->Run(Seconds(20));
+  EXPECT_EQ(MapVersion(), version) << cluster_->Describe();
+  EXPECT_EQ(Logged("without a slow node"), 0u);
+}
+
+TEST_P(EachCauseTest, ASlowerNodeIsTakenBackAtOnceIfAnotherFails) {
+  Begin();
+  Delay(cause_, delay_);
+  cluster_->Run(Seconds(6));
+  ASSERT_EQ(InSyncOnC(), 0u);
+  cluster_->Kill("b", SimDiskAfter::kKeep);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return InSyncOnC() == 12; }, Seconds(0.5) + 15 * delay_))
+      << cluster_->Describe();
+  cluster_->Run(Seconds(15));
+  EXPECT_EQ(InSyncOnC(), 12u);
+}
+
+TEST_P(EachCauseTest, OfFiveNodesOnlyTheSlowerOneLosesItsWork) {
+  Begin({"a", "b", "c", "d", "e"});
+  Delay(cause_, delay_);
+  cluster_->Run(Seconds(6));
+  ExpectLeftOut(cause_, Seconds(10));
+  EXPECT_EQ(Logged("is much slower"), Logged("c is much slower"));
+}
+
+TEST_P(SlowerNodeTest, TwoSlowerNodesOfThreeStay) {
+  Begin();
+  for (const char* name : {"b", "c"}) Delay("disk", Milliseconds(30), name);
+  cluster_->Run(Seconds(10));
+  EXPECT_EQ(DurableShards([](const ShardEntry& shard, Boot) { return shard.isr.size() == 3; }),
+            12u);
+}
+
+TEST_P(SlowerNodeTest, ASlowerNodeStaysIfMinIsrNeedsIt) {
+  Begin();
+  cluster_->Await(cluster_->node("a").membership().Submit(SetConfig{.min_isr_setting = 3}));
+  cluster_->Run(Seconds(1));
+  const uint64_t version = MapVersion();
+  Delay("disk", Milliseconds(30));
+  cluster_->Run(Seconds(5));
+  EXPECT_GT(MedianIn(Seconds(5)), Milliseconds(30));
+  EXPECT_EQ(MapVersion(), version);
+  EXPECT_THAT(Status(), HasSubstr("c is much slower"));
+}
+
+TEST_P(SlowerNodeTest, ANodeFarAwayInAZoneOfItsOwnStaysUnlessItsDiskIsSlow) {
+  zones_ = {{"a", "west"}, {"b", "west"}, {"c", "east"}};
+  Begin();
+  const uint64_t version = MapVersion();
+  for (const int ms : {10, 40, 160, 20}) {
+    Delay("network", Milliseconds(ms));
+    cluster_->Run(Seconds(6));
+  }
+  EXPECT_EQ(MapVersion(), version) << cluster_->Describe();
+  EXPECT_THAT(Status(), HasSubstr("All is well"));
+  Delay("disk", Milliseconds(90));
+  cluster_->Run(Seconds(4));
+  ExpectLeftOut("disk", Seconds(3));
+}
+
+TEST_P(SlowerNodeTest, ASlowerDiskStaysOutWhileNothingIsWritten) {
+  Begin();
+  Delay("disk", Milliseconds(10));
+  cluster_->Run(Seconds(4));
+  calls_ = false;
+  cluster_->Run(Seconds(40));
+  EXPECT_EQ(InSyncOnC(), 0u);
+  EXPECT_EQ(Logged("is prompt again"), 0u);
+  cluster_->Kill("c", SimDiskAfter::kKeep);  // Its log has the blocks that measured the disk.
+  Delay("disk", absl::ZeroDuration());
+  cluster_->Restart("c");
+  EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  EXPECT_EQ(Logged("damaged"), 0u);
+}
+
+TEST_P(SlowerNodeTest, AnActorThatComputesForTensOfMillisecondsDoesNotWander) {
+  Begin();
+  const size_t primaries = cluster_->node("c").primaries();
+  Every(Milliseconds(32), [&worker = cluster_->world().machine("c").worker(0)] {
+    worker.PostControl([&worker] {
+      Spend(worker.clock(), Work::kTurn, Milliseconds(30) / SimWork::Typical().turn);
+    });
+  });
+  cluster_->Run(Seconds(4));
+  const Times times = CallsIn(Seconds(10), "c");
+  EXPECT_LT(times[times.size() / 2], 2 * usual_);
+  EXPECT_EQ(cluster_->node("c").primaries(), primaries);
+  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a worker is late"));
+}
+
 class VanishTest : public SlowNodeTest {};
 
 TEST_P(VanishTest, AMachineThatVanishesCostsLessThanASecond) {
@@ -348,6 +542,8 @@ TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SlowNodeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 2))));
+INSTANTIATE_TEST_SUITE_P(Seeds, SlowerNodeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 5))));
+INSTANTIATE_TEST_SUITE_P(Seeds, EachCauseTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(6, 60))));
 INSTANTIATE_TEST_SUITE_P(Seeds, VanishTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
 
 }  // namespace
