@@ -282,11 +282,6 @@ absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& o
   const auto damage = open_disk ? open_disk() : std::string();
   if (!damage.ok()) return damage.status();
   self.disk_damage = *damage;
-  // If this node knows no other node, none can have its shards. It would wait for ever, or create a
-  // new cluster over its damaged files.
-  if (!damage->empty() &&
-      (maps.map() == nullptr || AddressesOfNodes(*maps.map(), self.name()).empty()))
-    return absl::DataLossError(*damage + kDamagedLastReplicaAdvice);
   if (maps.map() != nullptr) {
     self.cluster = maps.map()->cluster;
     self.generation = maps.map()->generation;
@@ -638,6 +633,8 @@ absl::Status Membership::Start(const std::string& address, const OpenDisk& open_
   return impl_->Start(address, open_disk);
 }
 
+void Membership::OnDiskReady() { impl_->self.disk_damage.clear(); }
+
 void Membership::SetAddress(const std::string& address) { impl_->SetAddress(address); }
 
 void Membership::OnControlLink(kj::Own<Link> link) { impl_->links.Accept(kj::mv(link)); }
@@ -699,7 +696,9 @@ kj::Promise<void> Membership::Leave(absl::Duration patience) {
   return impl_->leaving.Leave(patience);
 }
 kj::Promise<void> Membership::Stop(absl::Duration limit) { return impl_->leaving.Stop(limit); }
-bool Membership::HasLastReplica() const { return impl_->leaving.HasLastReplica(Kept::kAnyhow); }
+bool Membership::HasLastReplicaInMemory() const {
+  return impl_->leaving.HasLastReplica(Kept::kInMemory);
+}
 bool Membership::IsAlone() const { return impl_->leaving.IsAlone(); }
 void Membership::SayStays(const std::string& why) { impl_->leaving.SayStays(why); }
 
