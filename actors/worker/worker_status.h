@@ -44,6 +44,9 @@ struct WorkerStatus {
   std::string stuck_letters = {};             // See ShardChannels::trouble().
   uint64_t refused_lately = 0;                // Calls that were refused or late in the last 2 s.
   std::map<std::string, Slowness> slow = {};  // Why other nodes are slow, by their names.
+  uint64_t damaged = 0;        // Replicas that lack records after damage to the disk (P3.31).
+  Tally losses = {};           // Primaries that find some of these records on no running node.
+  uint64_t whole_nowhere = 0;  // Those of them that have no node to wait for either.
   Tally paused_runs = {};
   Tally dead_letters = {};
   uint64_t new_dead_letters = 0;  // How many have arisen on this worker since its start.
