@@ -303,6 +303,8 @@ struct Command $Codec.type("Command") {
     workers @13 :UInt16;
     knownLevel @14 :UInt32;
     troupeVersion @15 :Text;
+    formerStorage @16 :Wire.Id128;  # The id that the data directory had before it lost its vote. If
+                                    # an older voter drops it, the node's replicas begin as learners.
   }
   struct RaiseLevel $Codec.type("RaiseLevel") {
     level @0 :UInt32;

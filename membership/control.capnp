@@ -244,4 +244,5 @@ struct Identity $Codec.type("StoredIdentity") {
                                 # it is a copy. 0 if the time is not known.
   copyOf @4 :Wire.Id128;        # If the directory is a copy: the storage id of the original, until
                                 # a process on the copy has joined. Else zero.
+  lostVote @5 :Bool;            # `copyOf` is this directory itself, before its vote was damaged.
 }

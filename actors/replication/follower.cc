@@ -12,7 +12,7 @@ namespace troupe {
 void Follower::EnterEpoch(Epoch epoch, ReplicaId primary) {
   epoch_ = epoch;
   primary_ = primary;
-  mode_ = Mode::kIdle;
+  mode_ = replica_.damaged() ? Mode::kLost : Mode::kIdle;
   seq_ = synced_at_ = request_ = assembling_ = 0;
   DropReads();
   std::string().swap(deferred_);
@@ -71,6 +71,8 @@ void Follower::OnReportRequest(const ReplicaMessage& message, const ReportReques
     assembling_ = 0;
     std::string().swap(deferred_);
   } else {
+    // The primary heeds kLost only in an answer to its request.
+    if (replica_.damaged() && mode_ == Mode::kLost) request_ = request.request;
     // From now on, the data of this replica do not change until the primary's first batch arrives
     // (P3.9).
     if (mode_ != Mode::kIdle && mode_ != Mode::kReported) return;
@@ -93,7 +95,9 @@ void Follower::ReportAll(const ReplicaMessage& message, ReplicaEffects& out) {
 
 void Follower::SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
                           ReplicaEffects& out) {
-  for (Report& report : ReportInChunks(request_, replica_.store.mark(), entries)) {
+  // Without a mark, the primary compares all versions (P3.30).
+  const Version mark = replica_.damaged() ? Version() : replica_.store.mark();
+  for (Report& report : ReportInChunks(request_, mark, entries)) {
     report.position = replica_.position;
     out.send.push_back({message.primary, message.Reply(std::move(report))});
   }
@@ -238,6 +242,7 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
     seq_ = synced_at_ = snapshot.seq;
     replica_.MoveTo({epoch_, seq_});
     if (replica_.disk) replica_.disk->changes().OnSnapshot(replica_.position);
+    if (replica_.disk) replica_.disk->OnMended();
   }
   replica_.Keep(now, Updates(std::move(for_disk)));
   if (snapshot.last) AcknowledgeAfterFlush(out);

@@ -23,6 +23,19 @@ void ReportLongWrite(const ReplicaState& replica, absl::Time now) {
 void ShardReplica::Stop(ReplicaEffects& out) {
   if (serving()) out.serving.push_back(ServingChange::kStop);
   primary_.reset();
+  mender_ = nullptr;
+}
+
+void ShardReplica::LeadIfMended(absl::Time now, ReplicaEffects& out) {
+  if (!mender_ || !mender_->done()) return;
+  mender_ = nullptr;
+  primary_.emplace(replica_, source_, now, out);
+}
+
+void ShardReplica::Salvage(absl::Time now, ReplicaEffects& out) {
+  mender_->Salvage(now);
+  LeadIfMended(now, out);
+  ToDisk(now, out);
 }
 
 // Resigns if the map names this replica as the primary, although some replica knows a higher epoch.
@@ -53,6 +66,7 @@ void ShardReplica::Restore(absl::Time now, RestoredReplica restored) {
   replica_.store = std::move(restored.store);
   replica_.disk.emplace(replica_.options.resident_bytes, std::move(restored.book),
                         restored.position, restored.changes);
+  if (restored.damage) replica_.disk->SetDamage(*std::move(restored.damage));
 }
 
 void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out) {
@@ -67,6 +81,7 @@ void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& ou
 void ShardReplica::OnRead(absl::Time now, uint64_t number, const ReadImages& read,
                           ReplicaEffects& out) {
   replica_.disk->OnRead(now, number, read, replica_.store, out);
+  LeadIfMended(now, out);
   ToDisk(now, out);
 }
 
@@ -142,6 +157,11 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
   if (replica_.disk.has_value()) replica_.disk->changes().SetWanted(view.lacks_replica);
   if (entry.no_wait != 0) replica_.grants.Void(entry.no_wait, entry.epoch);
   bool leader = entry.primary == replica_.self && view.self_up;
+  if (mender_ && leader && entry.epoch == mender_->epoch()) {
+    mender_->Tick(now, out);
+    return LeadIfMended(now, out);
+  }
+  mender_ = nullptr;
   if (primary_) {
     const bool same = entry.epoch == primary_->epoch();
     if (leader && (same || Mutated(kSameEpochGoesOn))) {
@@ -157,6 +177,11 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
   // A replica leads only the newest epoch that it knows, and no other epoch beside it (P3.2).
   TROUPE_INVARIANT(entry.epoch == replica_.promised && !primary_, entry.epoch, replica_.promised);
   last_led_ = entry.epoch;
+  if (replica_.damaged()) {
+    mender_ = std::make_unique<Mender>(replica_);
+    mender_->Tick(now, out);
+    return LeadIfMended(now, out);
+  }
   primary_.emplace(replica_, source_, now, out);
 }
 
@@ -168,8 +193,10 @@ void ShardReplica::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessag
   if (message.shard != replica_.shard) return;
   if (message.target != replica_.self && !Mutated(kAnyTarget)) return;
   if (message.is_from_primary()) {
-    if (message.primary == from && Follows(from, message.lineage, message.epoch, out))
-      follower_.OnMessage(now, message, out);
+    if (message.primary == from && Follows(from, message.lineage, message.epoch, out)) {
+      std::holds_alternative<MendRequest>(message.body) ? mend_source_.OnRequest(now, message, out)
+                                                        : follower_.OnMessage(now, message, out);
+    }
   } else if (message.primary == replica_.self) {
     ToPrimary(now, from, message, out);
   }
@@ -205,11 +232,21 @@ bool ShardReplica::Follows(ReplicaId primary, uint64_t lineage, Epoch epoch, Rep
   }
   if (epoch > replica_.promised) Stop(out);
   replica_.Promise(lineage, epoch);
-  return !primary_;
+  return !primary_ && !mender_;
 }
 
 void ShardReplica::ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
                              ReplicaEffects& out) {
+  if (mender_ && message.epoch == mender_->epoch()) {
+    const auto* reject = std::get_if<Reject>(&message.body);
+    if (reject == nullptr || reject->promised <= message.epoch) {
+      mender_->OnMessage(now, from, message, out);
+      return LeadIfMended(now, out);
+    }
+    replica_.promised = std::max(replica_.promised, reject->promised);
+    Stop(out);
+    return ResignIfOutdated(out);
+  }
   if (!primary_ || message.epoch != primary_->epoch()) return;
   if (const auto* ack = std::get_if<Ack>(&message.body)) primary_->OnAck(now, from, *ack, out);
   if (const auto* report = std::get_if<Report>(&message.body)) {
@@ -227,6 +264,8 @@ void ShardReplica::Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& 
   OnStalled(stalled);
   ReportLongWrite(replica_, now);
   if (primary_) primary_->Tick(now, out);
+  if (mender_) mender_->Tick(now, out);
+  LeadIfMended(now, out);
   ToDisk(now, out);
 }
 
@@ -251,6 +290,13 @@ void ShardReplica::OnReadConfirmed(absl::Time now, uint64_t id, const ShardView&
 
 absl::Status ShardReplica::Admit(CallKind kind) const {
   if (primary_) return primary_->Admit(kind);
+  if (mender_) {
+    return absl::UnavailableError(absl::StrCat(
+        "shard ", replica_.shard,
+        mender_->stuck()
+            ? " has records that are damaged on all its running nodes: see `troupe salvage`"
+            : " is being repaired after damage to a disk"));
+  }
   return absl::UnavailableError(absl::StrCat("shard ", replica_.shard, " is led by replica ",
                                              replica_.view.entry.primary, ", not by ",
                                              replica_.self));

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "troupe/actors/replication/follower.h"
+#include "troupe/actors/replication/mender.h"
 #include "troupe/actors/replication/primary.h"
 
 namespace troupe {
@@ -62,6 +63,10 @@ class ShardReplica {
   // an error message about this. Otherwise returns an empty string.
   std::string WhyNoRoom() const { return primary_ ? primary_->WhyNoRoom() : ""; }
 
+  // Null unless this replica is elected, but damaged (P3.31).
+  const Mender* mender() const { return mender_.get(); }
+  void Salvage(absl::Time now, ReplicaEffects& out);  // See Mender::Salvage().
+
   // ---- Maps, messages, time. A map that is older than the newest one seen is ignored.
   void OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out);
   // A cheaper OnMap(), for a map that says the same about this shard as the version `before` did.
@@ -81,7 +86,8 @@ class ShardReplica {
   }
   void Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out);
   absl::Time NextDeadline() const {
-    return primary_ ? primary_->NextDeadline() : absl::InfiniteFuture();
+    if (primary_) return primary_->NextDeadline();
+    return mender_ ? mender_->NextDeadline() : absl::InfiniteFuture();
   }
   void SetPace(HeartbeatPace pace) { replica_.pace = pace; }
   // Called when there is a new link to `peer`, or when its health has changed. Sends `peer` a
@@ -177,6 +183,7 @@ class ShardReplica {
 
  private:
   void Stop(ReplicaEffects& out);
+  void LeadIfMended(absl::Time now, ReplicaEffects& out);
   void ResignIfOutdated(ReplicaEffects& out) const;
   void WriteMark(absl::Time now);
   void ReportIfUnlisted(ReplicaEffects& out) const;
@@ -190,6 +197,8 @@ class ShardReplica {
   ActorSource& source_;
   Follower follower_{replica_};
   std::optional<Primary> primary_;
+  std::unique_ptr<Mender> mender_;
+  MendSource mend_source_{replica_};
   Epoch last_led_ = 0;    // This replica never begins the same epoch twice.
   Version written_mark_;  // The mark at the last WriteMark().
 };

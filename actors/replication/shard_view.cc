@@ -3,6 +3,11 @@
 #include <algorithm>
 
 namespace troupe {
+namespace {
+
+constexpr uint32_t kLevelOfMending = 2;
+
+}  // namespace
 
 ReplicaSet Without(const ReplicaSet& set, ReplicaId replica) {
   ReplicaSet out = set;
@@ -28,7 +33,11 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
       std::count_if(state.nodes.begin(), state.nodes.end(),
                     [](const NodeEntry& node) { return node.state != NodeState::kLeft; }));
   const ShardEntry& entry = view.entry;
-  for (ReplicaId replica : Union(Union(entry.isr, entry.elr), entry.learners)) {
+  for (ReplicaId replica :
+       Union(Union(entry.isr, entry.elr), Union(entry.learners, entry.reserved))) {
+    const NodeEntry* node = state.FindBoot(replica);
+    if (node != nullptr && node->known_level < kLevelOfMending)
+      view.old_programs.push_back(replica);
     if (state.IsUp(replica)) view.up.push_back(replica);
     if (state.IsAlive(replica)) view.alive.push_back(replica);
   }
@@ -36,6 +45,7 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
       (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
       entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
   view.keeps_forks = state.format_level >= kLevelOfForks && state.IsDurable(shard);
+  view.keeps_losses = state.format_level >= kLevelOfMending;
   view.self_up = state.IsAlive(self);
   return view;
 }

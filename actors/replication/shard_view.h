@@ -22,6 +22,8 @@ struct ShardView {
   ReplicaSet alive;            // Replicas of this shard whose node is up or draining.
   bool lacks_replica = false;  // This replica can be elected, and another one may return (P3.30).
   bool keeps_forks = false;    // The shard is durable, and the format level allows P3.34.
+  bool keeps_losses = false;   // The format level lets a shard serve with holes (P3.31).
+  ReplicaSet old_programs;     // Replicas whose programs do not know MendRequest.
   bool self_up = false;        // The node of this process is up or draining.
 
   // True if the map has a place for the replica, so that its node keeps it.

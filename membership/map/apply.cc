@@ -176,7 +176,8 @@ Result MapChange::operator()(const Join& c) {
     return Refused("node ", c.node, " has boot ", current, ", the new process replaces ",
                    c.replaces);
   }
-  const bool same_storage = node != nullptr && !c.storage.IsZero() && node->storage == c.storage;
+  const bool same_storage = node != nullptr && !node->storage.IsZero() &&
+                            (node->storage == c.storage || node->storage == c.former_storage);
   if (node != nullptr) {
     const bool keeps = same_storage && !Mutated(kRenameWithoutLock);
     if (absl::Status s = CheckReplaces(c, *node, keeps); !s.ok()) return s;

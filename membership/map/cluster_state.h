@@ -253,7 +253,7 @@ struct Join {
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
   std::vector<std::string> retires = {};  // Names of the types that the node gives up (P1.12).
-  // The new process cannot read the replicas of the old one, and is about to erase them (P3.31).
+  // Only from 1.0.0-rc.1: the new process cannot read the old replicas, and will erase them.
   bool disk_is_damaged = false;
   uint64_t build = 0;
   // The wall clock of the new process, in Unix time. The epochs of the shards on its disk are
@@ -262,6 +262,8 @@ struct Join {
   uint16_t workers = 1;
   uint32_t known_level = 1;
   std::string troupe_version = {};
+  // If the data directory has lost its vote, and so has got a new id: its earlier id (P2.3).
+  Id128 former_storage = {};
   friend bool operator==(const Join&, const Join&) = default;
 };
 

@@ -475,8 +475,8 @@ void OperatorService::SayWhatCopiesWaitFor(const std::string& what) {
   if (what == copies_wait_for_) return;
   copies_wait_for_ = what;
   self_.log().Warning(
-      "this node is on a copied data directory and reaches no majority: the cluster continues by "
-      "itself "
+      "this node is on a copied data directory, or has lost its vote, and reaches no majority: the "
+      "cluster continues by itself "
       "as soon as all its nodes are running, and none of the original nodes; if nodes are lost for "
       "good, run `troupe recover --node`",
       {{"now", what}});
