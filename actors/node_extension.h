@@ -30,9 +30,8 @@ struct StatusOfNode;
 // What a node knows about the disk on which it keeps actors.
 struct DiskFigures {
   bool refuses_growth = false;  // The disk is full, or nearly full.
-  // The node keeps damaged files, because they hold the last replica of a shard.
-  bool is_damaged = false;
-  bool was_damaged = false;  // The node has replaced damaged files within the last hour.
+  bool is_damaged = false;      // The node has damage that is not repaired yet.
+  bool was_damaged = false;     // The node has found damaged files within the last hour.
 };
 
 class NodeSelf {
@@ -47,8 +46,7 @@ class NodeSelf {
   virtual std::string WhyNotReady() const = 0;
   virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
   virtual void Fail(std::string_view why) = 0;       // Ends the node.
-  // Like Fail(). But if the files are only damaged, and other nodes have replicas, the node fetches
-  // new ones instead of ending.
+  // Like Fail(). But if the files are only damaged, the node repairs them instead of ending.
   virtual void OnDiskFailure(std::string_view why) = 0;
   virtual DiskFigures disk_figures() const = 0;
 

@@ -16,6 +16,10 @@ struct RepairRequest {
   enum Subject {
     runs @0;  # Those that are paused, or have been running for more than a second.
     deadLetters @1;
+    # Records that are damaged on all replicas (P3.31), as one entry, whose `waitsFor` names nodes
+    # that are down. `accept` gives them up unless there are such nodes, and `end` in any case.
+    # `which` is empty, so that an older node, which takes this for dead letters, finds none.
+    losses @2;
   }
   enum Action {
     list @0;

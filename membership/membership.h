@@ -76,13 +76,6 @@ struct MembershipOptions {
   std::function<void()> end = nullptr;
 };
 
-// Advice for the operator. It is appended to the description of a damaged disk that has the last
-// replica of a shard.
-inline constexpr char kDamagedLastReplicaAdvice[] =
-    "; this node keeps its files, because no running node has a replica of all of them. Start the "
-    "nodes that are down. If there are none, restore a backup into a new cluster, or give up this "
-    "node's shards by starting it on an empty data directory";
-
 // What gossip knows of a member, for `troupe status`.
 struct MemberView {
   std::string name;
@@ -152,11 +145,11 @@ class Membership {
   // no time limit; OnJoined() is called when this process is a member.
   //
   // Start() calls `open_disk` once it knows that the data directory belongs to this node. That
-  // function returns an empty text if the stored actors are intact, a description if they are
-  // damaged, or an error that makes Start() fail. A node with damage joins without its replicas,
-  // and only when other nodes have replicas of all its shards (P3.31).
+  // function returns an error that makes Start() fail, or else an empty text, or why the node
+  // cannot use its disk yet. It then votes, but joins only after OnDiskReady() (P3.31).
   using OpenDisk = std::function<absl::StatusOr<std::string>()>;
   absl::Status Start(const std::string& address, const OpenDisk& open_disk = nullptr);
+  void OnDiskReady();
 
   // Changes the numeric address that other nodes dial. Does nothing once this process is a member.
   void SetAddress(const std::string& address);
@@ -224,9 +217,9 @@ class Membership {
   // this node marked down. Resolves within `limit`, unless this node has the last replica of a
   // memory-only shard.
   kj::Promise<void> Stop(absl::Duration limit);
-  // Returns true if this node has the last replica of some shard, that is, if no other electable
-  // replica is on a node that seems to run.
-  bool HasLastReplica() const;
+  // Returns true if this node has the last replica of a memory-only shard, that is, if no other
+  // electable replica is on a node that seems to run.
+  bool HasLastReplicaInMemory() const;
   // Returns true if no other node is left that could take over from this one. Call only when there
   // is a map.
   bool IsAlone() const;

@@ -83,6 +83,15 @@ class RecordStore : public RecordReader {
   virtual kj::Promise<void> Flush(Host& host) = 0;
   // Removes all records from the disk, also if the store is damaged. It then works again.
   virtual kj::Promise<void> Clear(Host& host) = 0;
+  // Replaces a damaged store by a new one, which has what can be read of it, or nothing. In a
+  // *gap*, records may be missing or outdated. For each gap, the new store has a record whose key
+  // is `gap_prefix` and the gap's first key, and whose value is its end. No key may begin with
+  // "\xff". Waits until the disk has room for both stores. The old files are set aside.
+  enum class Keep : uint8_t { kReadable, kNothing };
+  virtual kj::Promise<void> Rebuild(Host& host, Keep keep, std::string gap_prefix) = 0;
+  // Deletes the files that Rebuild() has set aside, or leaves them to the operator for good.
+  enum class OldFiles : uint8_t { kDelete, kLeave };
+  virtual kj::Promise<void> Release(Host& host, OldFiles old_files) = 0;
 
   virtual DiskRoom room() = 0;  // Does not block. May be outdated by kRoomLook.
   // Likewise, returns how many more bytes the disk may take until room() is kLow, or UINT64_MAX if

@@ -127,10 +127,11 @@ Activation::~Activation() noexcept(false) {
   kept_.turn = nullptr;
 }
 
-void Activation::Load(const StoredActor* stored) {
+void Activation::Load(const StoredActor* stored, const std::string& why_lost) {
+  if (!why_lost.empty()) Parts().SetUnfit(Failed(why_lost));
   if (stored == nullptr) return;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
-  if (kept_.agenda != nullptr) Parts().Load();
+  if (kept_.agenda != nullptr && why_lost.empty()) Parts().Load();
   if (kept_.begun != nullptr) replay_.Load();
   if (self_.unfit()) return;  // Such an actor only refuses calls.
   if (replay_.pending() || kept_.wakes_at_once()) RunReadySoon();
@@ -139,7 +140,7 @@ void Activation::Load(const StoredActor* stored) {
 void Activation::OnLoadedAfterAll() {
   self_.shard.OnSuspended(self_.id, false);
   Parts().SetFit();
-  Parts().Load();
+  if (kept_.agenda != nullptr) Parts().Load();
   kept_.AnnounceWake();
   KeepLooking();
   RunReadySoon();

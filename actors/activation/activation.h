@@ -85,9 +85,11 @@ class Activation final : private ActorTurns,
   KJ_DISALLOW_COPY(Activation);
 
   // Loads the actor's data that the shard has stored. `stored` is null if the shard has no data of
-  // the actor. Must be called before any call is delivered.
-  void Load(const StoredActor* stored);
-  // Called when the store has the rows that did not fit into memory at first. The actor then runs.
+  // the actor. Must be called before any call is delivered. With `why_lost`, the actor refuses
+  // calls.
+  void Load(const StoredActor* stored, const std::string& why_lost = "");
+  // Called when the store has the rows that did not fit into memory at first, or the operator has
+  // accepted what is lost. The actor then runs.
   void OnLoadedAfterAll();
 
   const ActorId& id() const { return self_.id; }

@@ -124,6 +124,13 @@ std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registr
   return lost;
 }
 
+constexpr char kUnusableRecordsAdvice[] =
+    "; this node knows no other that could replace it. Put the folder back, or restore a backup "
+    "into a new cluster, or start this node on an empty data directory";
+constexpr char kRebuildNotice[] =
+    "; this node votes, and joins when it has copied the readable records, for which its disk "
+    "needs as much free room as the folder \"records\" takes";
+
 constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
 constexpr absl::Duration kMovePoll = absl::Milliseconds(20);
 // This part of the time limit of a stop is kept for telling the cluster that the node is down.
@@ -278,7 +285,8 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   Task<void> StartWorkers();
   kj::Promise<void> OrDiskFailure(kj::Promise<void> work);
   Task<void> WatchDisk();
-  bool ReplaceDamagedFiles();
+  Task<void> AwaitRepair();
+  bool RejoinIfDamaged();
   Task<void> Depart(Departure departure, absl::Time deadline);
   Task<void> HandOver(Departure departure, absl::Time deadline);
   void LeaveIfRemoved(const ClusterState& map);
@@ -351,9 +359,19 @@ absl::Status Node::Impl::StartMembership() {
   const auto open_disk = [this]() -> absl::StatusOr<std::string> {
     if (disk_ == nullptr) return "";
     if (absl::Status opened = disk_->Open(); !opened.ok()) return opened;
-    return disk_->damage();
+    if (!disk_->rebuild()) return "";
+    // Without a map, the node might found a cluster over these files. And a single node does not go
+    // on without a folder that the operator may only have to put back.
+    const SharedMap map = membership_->map();
+    if (map == nullptr || (disk_->rebuild() == RecordStore::Keep::kNothing &&
+                           AddressesOfNodes(*map, options_.membership.node).empty()))
+      return absl::DataLossError(disk_->damage() + kUnusableRecordsAdvice);
+    return disk_->damage() + kRebuildNotice;
   };
   if (auto started = membership_->Start(address(), open_disk); !started.ok()) return started;
+  if (disk_ != nullptr && disk_->rebuild())
+    tasks_->add(
+        OrDiskFailure(disk_->Rebuild().AsPromise()).then([this] { membership_->OnDiskReady(); }));
   listener_.Accept(*membership_, *tasks_);
   return absl::OkStatus();
 }
@@ -408,8 +426,10 @@ void Node::Impl::OnJoined(Boot boot) {
 
 Task<void> Node::Impl::StartWorkers() {
   if (disk_ != nullptr) {
-    if (!disk_->damage().empty()) troubles_.OnRebuild(disk_->damage());
-    co_await OrDiskFailure(disk_->Prepare(membership_->map()->cluster));
+    auto prepared = disk_->Prepare(membership_->map(), boot_, options_.replica.resident_bytes)
+                        .AsPromise()
+                        .then([this](std::string&& damage) { troubles_.OnDamageFound(damage); });
+    co_await OrDiskFailure(kj::mv(prepared));
   }
   co_await membership_->AwaitClusterTime();
   co_await membership_->ReportLastCrash();
@@ -425,6 +445,7 @@ Task<void> Node::Impl::StartWorkers() {
   tasks_->add(disk_->KeepScrubbing());
   tasks_->add(disk_->KeepWatchingLog());
   tasks_->add(WatchDisk());
+  tasks_->add(AwaitRepair());
 }
 
 // ---- The disk
@@ -436,27 +457,49 @@ kj::Promise<void> Node::Impl::OrDiskFailure(kj::Promise<void> work) {
   });
 }
 
-// If the files are damaged, the node joins again without them. Otherwise it ends, and its shards go
-// on from their replicas on other nodes.
+// If the record store is damaged, the node joins again, with all that it can read. Otherwise it
+// ends, and its shards go on from their replicas on other nodes.
 void Node::Impl::OnDiskFailure(std::string_view why) {
-  if (ReplaceDamagedFiles()) return;
-  outcome_.Fail(
-      absl::StrCat("the state of durable types cannot be saved: ", std::string(why),
-                   machine_.record_store()->damage().ok() ? "" : kDamagedLastReplicaAdvice));
+  if (workers_.running() && RejoinIfDamaged()) return;
+  outcome_.Fail(absl::StrCat("the state of durable types cannot be saved: ", std::string(why)));
 }
 
-// Returns true if the record store is damaged, and the node is about to join again without it.
-bool Node::Impl::ReplaceDamagedFiles() {
+// Returns true if the record store is damaged, and the node is about to join again.
+bool Node::Impl::RejoinIfDamaged() {
   const absl::Status damage = machine_.record_store()->damage();
-  if (damage.ok() || membership_->HasLastReplica()) return false;
+  if (damage.ok()) return false;
   OnOutcast({Outcast::Kind::kDamaged, std::string(damage.message()),
              AddressesOfNodes(*membership_->map(), options_.membership.node)});
   return rejoining_;
 }
 
+// Keeps the files of a damaged record store until all replicas are whole. If something is whole
+// nowhere, they stay for good, because an expert may still find it there.
+Task<void> Node::Impl::AwaitRepair() {
+  Host& host = machine_.control();
+  for (bool repairs = false;;) {
+    co_await host.timer().afterDelay(ToKj(kRoomLook));
+    auto asked = workers_.SumOfStatus();
+    const WorkerStatus sum = co_await asked;
+    troubles_.OnStatus(sum);
+    repairs |= sum.damaged > 0;
+    const bool is_whole =
+        sum.damaged + sum.restoring + sum.losses.count == 0 && !workers_.AnyBlocked();
+    if (!is_whole && sum.whole_nowhere == 0) continue;
+    auto released = machine_.record_store()->Release(
+        host, is_whole ? RecordStore::OldFiles::kDelete : RecordStore::OldFiles::kLeave);
+    co_await OrDiskFailure(kj::mv(released));
+    if (!is_whole) continue;
+    if (repairs) host.log().Info("all replicas of this node are whole again");
+    co_return;
+  }
+}
+
 // Tells the cluster whether the disk is nearly full, and acts on damage that a scrub has found.
+// That waits while joining again would lose a shard that is only in this node's memory.
 Task<void> Node::Impl::WatchDisk() {
-  while (!ReplaceDamagedFiles()) {
+  while (machine_.record_store()->damage().ok() || membership_->HasLastReplicaInMemory() ||
+         !RejoinIfDamaged()) {
     co_await machine_.control().timer().afterDelay(ToKj(kRoomLook));
     const NodeEntry* entry = membership_->map()->FindBoot(boot_);
     const bool low = troubles_.disk_figures().refuses_growth;
@@ -602,8 +645,8 @@ Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
   if (boot_ == 0 || !membership_->map()) co_return;
   if (!departed_) co_await Depart(departure, began + limit);
   if (disk_ != nullptr) {
-    auto noted = disk_->NoteEndOfLog().AsPromise().exclusiveJoin(
-        host.timer().afterDelay(ToKj(kDrainAskLimit)));
+    auto noted =
+        disk_->EndLog().AsPromise().exclusiveJoin(host.timer().afterDelay(ToKj(kDrainAskLimit)));
     co_await noted;
   }
   workers_.Stop();  // Nothing is awaited after this, because the node's tasks use the workers.
@@ -704,6 +747,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
   return workers_.SumOfStatus().then([this](WorkerStatus&& sum) {
     capnp::MallocMessageBuilder message;
     auto out = message.initRoot<wire::StatusFrame>();
+    troubles_.OnStatus(sum);
     out.setNode(options_.membership.node.c_str());
     out.setBoot(boot_);
     out.setCoordinator(membership_->coordinator().c_str());
@@ -792,7 +836,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
                                                         : up && boot != 0 && boot < entry->boot;
       list[i].setState(replaced ? "starting" : members[i].state.c_str());
       list[i].setAddress(members[i].address.c_str());
-      list[i].setTrouble(members[i].unlinked ? kUnlinked : sum.slow[members[i].name].c_str());
+      list[i].setTrouble(members[i].unlinked ? kUnlinked : sum.slow[members[i].name].why.c_str());
     }
     return Payload::Of(message);
   });

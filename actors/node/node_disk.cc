@@ -1,11 +1,10 @@
 #include "troupe/actors/node/node_disk.h"
 
 #include <algorithm>
-#include <cstring>
 #include <optional>
-#include <tuple>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/membership/map/format_level.h"
@@ -26,7 +25,7 @@ constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters
 // been lost.
 constexpr char kSealFile[] = "records-seal";
 constexpr std::string_view kErasing = "erasing";
-// This file says how far the log was flushed a moment ago.
+// This file has the LogNote of a moment ago.
 constexpr char kLogEndFile[] = "log-end";
 constexpr absl::Duration kLogLook = absl::Seconds(2);
 
@@ -39,12 +38,29 @@ constexpr size_t kScrubStepBytes = 1 << 20;
 constexpr absl::Duration kScrubStepPause = absl::Milliseconds(250);
 constexpr int kScrubRests = 20;
 constexpr absl::Duration kScrubRestMax = absl::Hours(24);
+// This file has the key at which an unfinished scrub goes on. It is written after so many steps.
+constexpr char kScrubFile[] = "scrub";
+constexpr int kScrubStepsPerNote = 8;
 
-absl::StatusOr<std::string> ReadSealFile(DataDirectory& directory) {
-  const auto read = directory.Read(kSealFile);
+// A missing file is empty.
+absl::StatusOr<std::string> ReadSmallFile(DataDirectory& directory, std::string_view name) {
+  const auto read = directory.Read(name);
   if (!read.ok()) return read.status();
   if (!read->has_value()) return "";
   return std::string(reinterpret_cast<const char*>((*read)->data()), (*read)->size());
+}
+
+kj::Promise<void> WriteSmallFile(DataDirectory& directory, std::string_view name,
+                                 std::string_view text) {
+  const auto bytes = std::as_bytes(std::span(text));
+  return directory.Write(name, {bytes.begin(), bytes.end()});
+}
+
+Id128 LogOfSealFile(const std::string& text) {
+  Id128 id;
+  const bool sound = text.size() == 32 && absl::SimpleHexAtoi(text.substr(0, 16), &id.hi) &&
+                     absl::SimpleHexAtoi(text.substr(16), &id.lo);
+  return sound ? id : Id128();
 }
 
 struct DiskSeal {
@@ -98,7 +114,7 @@ std::optional<std::string> ScrubStep(RecordReader& records, const std::string& f
 // ---- The start
 
 absl::Status NodeDisk::CheckUnused(DataDirectory& directory) {
-  const auto seal_file = ReadSealFile(directory);
+  const auto seal_file = ReadSmallFile(directory, kSealFile);
   if (!seal_file.ok() || seal_file->empty()) return seal_file.status();
   return absl::FailedPreconditionError(
       "the data directory has durable actors, but this program lacks the module for that: link "
@@ -107,14 +123,25 @@ absl::Status NodeDisk::CheckUnused(DataDirectory& directory) {
 }
 
 void NodeDisk::Reset() {
-  log_ = std::make_shared<WriteAheadLog>(*machine_.log_files(), host_.RandomId());
+  counts_ = std::make_shared<SharedNote>();
+  log_ = std::make_shared<WriteAheadLog>(
+      *machine_.log_files(), host_.RandomId(),
+      [counts = counts_](const LogPlace& end, std::string_view body) {
+        const std::lock_guard lock(counts->mutex);
+        counts->note.Take(end, body);
+      });
   stored_ = {};
   cluster_ = {};
   first_file_ = 1;
   deleted_file_ = 0;
-  noted_end_ = {};
+  written_note_.clear();
+  noted_ = found_ = {};
   has_seal_file_ = must_erase_ = false;
-  damage_.clear();
+  rebuild_.reset();
+}
+
+void NodeDisk::NoteDamage(const std::string& what) {
+  if (damage_.empty()) damage_ = what;
 }
 
 absl::Status NodeDisk::Open() {
@@ -123,61 +150,131 @@ absl::Status NodeDisk::Open() {
   if (read.ok()) read = Read();
   if (!absl::IsDataLoss(read)) return read;
   Reset();
-  damage_ = std::string(read.message());
-  must_erase_ = true;
+  NoteDamage(std::string(read.message()));
+  // If no checksum is wrong, the records are not those of this node.
+  rebuild_ = records_.damage().ok() ? RecordStore::Keep::kNothing : RecordStore::Keep::kReadable;
   return absl::OkStatus();
 }
 
+// Returns DataLoss only if the record store cannot be used as it is.
 absl::Status NodeDisk::Read() {
-  const auto seal_file = ReadSealFile(*machine_.data_directory());
-  if (!seal_file.ok()) return seal_file.status();
-  if ((must_erase_ = *seal_file == kErasing)) return absl::OkStatus();
-  has_seal_file_ = !seal_file->empty();
+  DataDirectory& directory = *machine_.data_directory();
+  const auto seal_file = ReadSmallFile(directory, kSealFile);
+  if (!seal_file.ok() && !absl::IsDataLoss(seal_file.status())) return seal_file.status();
+  if (!seal_file.ok()) NoteDamage("the file \"records-seal\" of the data directory is damaged");
+  if ((must_erase_ = seal_file.value_or("") == kErasing)) return absl::OkStatus();
+  const Id128 named_log = LogOfSealFile(seal_file.value_or(""));
+  has_seal_file_ = !named_log.IsZero();
   const auto seal = ReadSeal(records_);
   if (!seal.ok()) return seal.status();
-  const bool sealed = !seal->log.IsZero();
-  if (has_seal_file_ && (!sealed || *seal_file != seal->log.ToString())) {
-    return absl::DataLossError(absl::StrCat("the folder \"records\" of the data directory ",
-                                            sealed ? "was replaced" : "is missing or empty"));
-  }
-  cluster_ = seal->cluster;
-  first_file_ = seal->first_file;
   absl::Status read = stored_.ReadCheckpoints(records_);
   if (!read.ok()) return read;
-  read =
-      log_->Read(seal->first_file, [this](auto entries) { return stored_.TakeEntries(entries); });
-  if (!read.ok()) return read;
-  if (!sealed && stored_.HasData())
-    return absl::DataLossError("the folder \"records\" of the data directory is missing or empty");
-  if (!sealed || (log_->file() != 0 && log_->id() == seal->log)) return CheckEndOfLog();
-  return absl::DataLossError(absl::StrCat("file ", seal->first_file,
-                                          " of the write-ahead log (folder \"log\") is missing, or "
-                                          "does not belong to the folder \"records\""));
+  if (stored_.has_gaps()) NoteDamage("a part of the record store could not be read");
+  const bool sealed = !seal->log.IsZero();
+  const bool lost_seal = stored_.IsInGap(kSealKey);
+  const auto no_records =
+      absl::DataLossError(absl::StrCat("the folder \"records\" of the data directory ",
+                                       sealed ? "was replaced" : "is missing or empty"));
+  if (!lost_seal && (has_seal_file_ ? named_log != seal->log : !seal_file.ok() && !sealed))
+    return no_records;
+  cluster_ = seal->cluster;
+  first_file_ = seal->first_file;
+
+  // The note only narrows down the damage, so it is ignored if it cannot be read.
+  const Id128 log = has_seal_file_ ? named_log : seal->log;
+  const auto note = LogNote::Decode(ReadSmallFile(directory, kLogEndFile).value_or(""));
+  if (note && note->end.log == log) noted_ = *note;
+  if (lost_seal) {
+    const auto files = machine_.log_files()->List();
+    if (!files.ok()) return files.status();
+    first_file_ = files->empty() ? std::max<uint64_t>(noted_.end.file, 1) : files->front();
+    if (!noted_.files.empty()) first_file_ = std::min(first_file_, noted_.files.begin()->first);
+  }
+  LogPlace end{log, sealed || lost_seal ? first_file_ : 0};
+  if (noted_.end.file >= first_file_) end = noted_.end;
+  read = log_->Read(first_file_, end, *this);
+  counts_->note.end = log_->flushed();
+  return read.ok() && !sealed && !lost_seal && stored_.HasData() ? no_records : read;
 }
 
-// Returns DataLoss if the log is shorter than kLogEndFile says. That file is only an additional
-// check, so it is ignored if it cannot be read.
-absl::Status NodeDisk::CheckEndOfLog() const {
-  const auto note = machine_.data_directory()->Read(kLogEndFile);
-  LogPlace noted;
-  if (!note.ok() || !note->has_value() || (*note)->size() != sizeof noted) return absl::OkStatus();
-  std::memcpy(&noted, (*note)->data(), sizeof noted);
-  const LogPlace end = log_->flushed();
-  if (noted.log != end.log || std::tie(noted.file, noted.offset) <= std::tie(end.file, end.offset))
-    return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "the write-ahead log (folder \"log\") was flushed up to byte ", noted.offset, " of file ",
-      noted.file, ", but can be read only up to byte ", end.offset, " of file ", end.file));
+absl::Status NodeDisk::Take(const LogPlace& end, std::string_view body) {
+  counts_->note.Take(end, body);
+  noted_.Reaches(end.file, end.offset) ? found_.Take(end, body) : (void)(noted_.is_final = false);
+  if (!stored_.TakeEntries(body).ok()) {
+    noted_.has_counts = noted_.is_final = false;
+    Skip(end.file, end.offset, "an entry is malformed");
+  }
+  return absl::OkStatus();
 }
 
-Task<void> NodeDisk::Prepare(Id128 cluster) {
+void NodeDisk::Skip(uint64_t file, uint64_t offset, const std::string& why) {
+  NoteDamage(
+      absl::StrCat("file ", file, " of the write-ahead log (folder \"log\") is damaged: ", why));
+  stored_.SkipEntries(file, noted_.has_counts && noted_.Reaches(file, offset));
+}
+
+Task<void> NodeDisk::Rebuild() {
+  while (rebuilding_) co_await Sleep(kRoomLook);
+  if (!rebuild_) co_return;
+  rebuilding_ = true;
+  KJ_DEFER(rebuilding_ = false);
+  host_.log().Error("the record store is damaged: this node copies what it can read of it",
+                    {{"damage", damage_}});
+  co_await records_.Rebuild(host_, *rebuild_, kGapRecords);
+  const absl::Status opened = Open();
+  if (!opened.ok()) co_await Fail(Failed(std::string(opened.message())));
+  if (rebuild_) co_await Fail(Failed(absl::StrCat("its copy is damaged, too, after: ", damage_)));
+}
+
+// The log stays until all checkpoints are flushed, so a crash only makes the next start do this
+// again.
+Task<void> NodeDisk::RewriteShards(SharedMap map, ReplicaId self, size_t resident_bytes) {
+  const uint64_t sequence = stored_.last_sequence() + 1;
+  for (ShardId shard = 0; shard < map->shards.size(); ++shard) {
+    if (!map->IsDurable(shard)) continue;
+    const auto changes = std::make_shared<std::vector<RecordChange>>();
+    auto rewrite = [changes, shard, map, self, sequence, resident_bytes, &records = records_,
+                    now = host_.clock().Now(),
+                    stored = stored_.TakeWithDamage(shard, noted_, found_)] {
+      *changes = ShardRecords(shard).Rewrite(now, records, stored, resident_bytes, sequence,
+                                             map->shards[shard], self);
+    };
+    auto read = host_.OffloadRead(std::move(rewrite));
+    co_await read;
+    auto written = records_.Write(host_, std::move(*changes));
+    co_await written;
+  }
+  co_await records_.Flush(host_);
+  co_await log_->BeginFile(host_);
+  // The seal's write replaces the log and ends the gaps in one step, because a gap may be its own.
+  co_await WriteSeal(log_->file());
+  co_await RemoveLogFilesBefore(machine_, first_file_);
+  stored_ = {};
+  const absl::Status read = stored_.ReadCheckpoints(records_);
+  if (!read.ok()) co_await Fail(Failed(std::string(read.message())));
+}
+
+Task<std::string> NodeDisk::Prepare(SharedMap map, ReplicaId self, size_t resident_bytes) {
   if (must_erase_) co_await Erase();
-  if (cluster_ == cluster && has_seal_file_) co_return;
-  if (cluster_ != cluster && stored_.HasData()) {
+  co_await Rebuild();
+  const Id128 cluster = map->cluster;
+  if (cluster_ != cluster && stored_.HasData() && !(cluster_.IsZero() && stored_.has_gaps())) {
     co_await Fail(Failed(absl::StrCat(
         "the actors in the data directory belong to cluster ", cluster_.ToString(),
         ", but this node is in cluster ", cluster.ToString(),
         ": start the node on its data directory for this cluster, or on an empty one")));
+  }
+  while (stored_.has_gaps() || stored_.has_losses()) {
+    cluster_ = cluster;
+    auto rewritten =
+        RewriteShards(map, self, resident_bytes).AsPromise().catch_([this](kj::Exception&& e) {
+          if (records_.damage().ok()) kj::throwFatalException(kj::mv(e));
+        });
+    co_await rewritten;
+    if (records_.damage().ok()) break;
+    co_await Close();
+    Open().IgnoreError();  // It only finds the damage.
+    co_await Rebuild();
   }
   if (cluster_ != cluster) {
     cluster_ = cluster;
@@ -185,8 +282,11 @@ Task<void> NodeDisk::Prepare(Id128 cluster) {
     co_await WriteSeal(log_->file());
   }
   const std::string id = log_->id().ToString();
-  co_await WriteSealFile(id);
+  if (!has_seal_file_) co_await WriteSealFile(id);
   has_seal_file_ = true;
+  if (noted_.is_final) co_await NoteEndOfLog();
+  noted_ = found_ = {};
+  co_return std::exchange(damage_, "");
 }
 
 Task<void> NodeDisk::WriteSeal(uint64_t first_file) {
@@ -197,15 +297,19 @@ Task<void> NodeDisk::WriteSeal(uint64_t first_file) {
   seal->setLogHi(log_->id().hi);
   seal->setLogLo(log_->id().lo);
   seal->setFirstFile(first_file);
-  auto written = records_.Write(host_, {PutRecord{kSealKey, seal.ToBytes()}});
+  std::vector<RecordChange> changes{PutRecord{kSealKey, seal.ToBytes()}};
+  const std::string gaps = kGapRecords;
+  if (stored_.has_gaps()) changes.emplace_back(EraseRecords{gaps, gaps + '\xff'});
+  auto written = records_.Write(host_, std::move(changes));
   co_await written;
   co_await records_.Flush(host_);
   first_file_ = first_file;
+  const std::lock_guard lock(counts_->mutex);
+  std::erase_if(counts_->note.files, [&](const auto& file) { return file.first < first_file; });
 }
 
 kj::Promise<void> NodeDisk::WriteSealFile(std::string_view text) {
-  const auto bytes = std::as_bytes(std::span(text));
-  return machine_.data_directory()->Write(kSealFile, {bytes.begin(), bytes.end()});
+  return WriteSmallFile(*machine_.data_directory(), kSealFile, text);
 }
 
 // ---- While the workers run
@@ -245,13 +349,24 @@ Task<void> NodeDisk::KeepCheckpointing(NodeWorkers& workers) {
 }
 
 Task<void> NodeDisk::KeepScrubbing() {
+  DataDirectory& directory = *machine_.data_directory();
+  const auto next = std::make_shared<std::optional<std::string>>();
+  std::string noted = ReadSmallFile(directory, kScrubFile).value_or("");
   for (absl::Duration took;;) {
-    co_await Sleep(std::max(options_.scrub_rest, std::min(kScrubRests * took, kScrubRestMax)));
+    if (noted.empty())
+      co_await Sleep(std::max(options_.scrub_rest, std::min(kScrubRests * took, kScrubRestMax)));
     const absl::Time began = host_.clock().Now();
-    for (auto next = std::make_shared<std::optional<std::string>>(""); next->has_value();) {
+    *next = noted;
+    for (int steps = 1; next->has_value(); ++steps) {
       auto step =
           host_.OffloadRead([next, &records = records_] { *next = ScrubStep(records, **next); });
       co_await step;
+      if (next->has_value() ? steps % kScrubStepsPerNote == 0 : !noted.empty()) {
+        noted = next->value_or("");
+        // Without the note, a restart only repeats some work.
+        auto written = WriteSmallFile(directory, kScrubFile, noted).catch_([](kj::Exception&&) {});
+        co_await written;
+      }
       co_await Sleep(kScrubStepPause);
     }
     took = host_.clock().Now() - began;
@@ -280,13 +395,23 @@ Task<void> NodeDisk::KeepWatchingLog() {
 }
 
 Task<void> NodeDisk::NoteEndOfLog() {
-  const LogPlace end = log_->flushed();
-  if (end.file == noted_end_.file && end.offset == noted_end_.offset) co_return;
-  const auto bytes = std::as_bytes(std::span(&end, 1));
-  auto written = machine_.data_directory()->Write(kLogEndFile, {bytes.begin(), bytes.end()});
+  std::string note = [this] {
+    const std::lock_guard lock(counts_->mutex);
+    return counts_->note.Encode();
+  }();
+  if (note == written_note_) co_return;
   // If the disk is full, the older note stays, and is still true.
-  auto noted = written.then([this, end] { noted_end_ = end; }, [](kj::Exception&&) {});
+  auto noted = WriteSmallFile(*machine_.data_directory(), kLogEndFile, note)
+                   .then([this, note] { written_note_ = note; }, [](kj::Exception&&) {});
   co_await noted;
+}
+
+Task<void> NodeDisk::EndLog() {
+  co_await log_->Close(host_);
+  // A log that was not read, or has damage that no checkpoint tells of, keeps its old note.
+  if (!damage_.empty() || must_erase_) co_return;
+  counts_->note.is_final = true;
+  co_await NoteEndOfLog();
 }
 
 bool NodeDisk::IsFull() const {
@@ -315,6 +440,7 @@ Task<void> NodeDisk::Erase() {
   co_await RemoveLogFilesBefore(machine_, UINT64_MAX);
   co_await WriteSealFile("");
   Reset();
+  damage_.clear();
 }
 
 }  // namespace troupe

@@ -1,5 +1,6 @@
 // NodeDisk: the state of durable actors in a node's data directory, as a whole. Opens it, replaces
-// the write-ahead log by checkpoints, and looks for damage (docs/protocol.md P3.28, P3.31).
+// the write-ahead log by checkpoints, looks for damage, and sets apart what is damaged
+// (docs/protocol.md P3.28, P3.31).
 //
 // A *seal* ties three things together: the data directory, the record store and the log. A node
 // that comes back with its storage id counts as in sync wherever it was before, so it must notice
@@ -10,6 +11,8 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -21,7 +24,7 @@
 
 namespace troupe {
 
-class NodeDisk {
+class NodeDisk final : private WriteAheadLog::Reader {
  public:
   // Both arguments outlive this object.
   NodeDisk(Machine& machine, const DiskOptions& options) : machine_(machine), options_(options) {}
@@ -34,12 +37,15 @@ class NodeDisk {
   // joins. Damage is no error, but sets damage(). Errors: FailedPrecondition for another
   // format; Unavailable.
   absl::Status Open();
-  // Says what is damaged, or is empty if nothing is. A node with damage must join without its
-  // replicas.
+  // Says what was found damaged, or is empty. Prepare() ends that.
   const std::string& damage() const { return damage_; }
-  // Call it when the node has joined, and before its workers start. Erases all actors if files are
-  // damaged, and seals a new disk.
-  Task<void> Prepare(Id128 cluster);
+  // If set, the record store cannot be used before Rebuild(), which copies it and calls Open().
+  std::optional<RecordStore::Keep> rebuild() const { return rebuild_; }
+  Task<void> Rebuild();
+  // Call it when the process `self` has joined, and before its workers start. Seals a new disk.
+  // After damage, notes in the checkpoint of each replica what it lacks, and begins a new log.
+  // Resolves to damage().
+  Task<std::string> Prepare(SharedMap map, ReplicaId self, size_t resident_bytes);
   WriteAheadLog& log() { return *log_; }
   StoredShards& stored() { return stored_; }  // The workers take their shards out.
 
@@ -47,8 +53,8 @@ class NodeDisk {
   Task<void> KeepCheckpointing(NodeWorkers& workers);
   Task<void> KeepScrubbing();  // Damage that it finds appears in RecordStore::damage().
   Task<void> KeepWatchingLog();
-  // Notes how far the log is flushed, so that a start can tell damage from a torn write.
-  Task<void> NoteEndOfLog();
+  // Lets the log take no more entries, and notes where it ends. Call it when the node stops.
+  Task<void> EndLog();
 
   // Call it when the workers have ended. Resolves when Open() may be called again.
   Task<void> Close();
@@ -59,8 +65,20 @@ class NodeDisk {
   bool IsFull() const;
 
  private:
+  // The thread of the log counts its entries here.
+  struct SharedNote {
+    std::mutex mutex;
+    LogNote note;
+  };
+
+  // Implements WriteAheadLog::Reader.
+  absl::Status Take(const LogPlace& end, std::string_view body) override;
+  void Skip(uint64_t file, uint64_t offset, const std::string& why) override;
+
   absl::Status Read();
-  absl::Status CheckEndOfLog() const;
+  void NoteDamage(const std::string& what);
+  Task<void> RewriteShards(SharedMap map, ReplicaId self, size_t resident_bytes);
+  Task<void> NoteEndOfLog();
   void Reset();
   Task<void> WriteSeal(uint64_t first_file);
   kj::Promise<void> WriteSealFile(std::string_view text);
@@ -75,11 +93,16 @@ class NodeDisk {
   StoredShards stored_;
   Id128 cluster_;            // Zero until the record store has a seal.
   uint64_t first_file_ = 1;  // The oldest file of the log that a start needs.
-  LogPlace noted_end_;
+  std::shared_ptr<SharedNote> counts_;
+  std::string written_note_;  // The last LogNote that this process has written.
+  // The note of the last process, and what could be read of the entries that it has counted.
+  LogNote noted_, found_;
   uint64_t deleted_file_ = 0;  // The newest log file that another program has deleted.
   bool has_seal_file_ = false;
   bool must_erase_ = false;
   std::string damage_;
+  std::optional<RecordStore::Keep> rebuild_;
+  bool rebuilding_ = false;
 };
 
 }  // namespace troupe

@@ -22,7 +22,7 @@ constexpr char kDiskFull[] =
 constexpr char kDiskLow[] =
     "the disk of this node is nearly full: calls that make actors grow are refused, unless other "
     "nodes have room for them; erase actors, add nodes, or enlarge the disk";
-constexpr absl::Duration kRebuildCounts = absl::Hours(1);  // The status names it for this long.
+constexpr absl::Duration kDamageCounts = absl::Hours(1);  // The status names it for this long.
 
 constexpr char kExhausted[] =
     "new connections wait: this process may open no more files, or the system has no memory for "
@@ -117,8 +117,9 @@ void NodeTroubles::Look(absl::Time now) {
 DiskFigures NodeTroubles::disk_figures() const {
   if (disk_ == nullptr) return {};
   RecordStore& records = *machine_.record_store();
-  return {disk_->IsFull() || records.room() != DiskRoom::kEnough, !records.damage().ok(),
-          machine_.control().clock().Now() < last_rebuild_ + kRebuildCounts};
+  return {disk_->IsFull() || records.room() != DiskRoom::kEnough,
+          !records.damage().ok() || !disk_->damage().empty() || has_damaged_replicas_,
+          machine_.control().clock().Now() < found_damage_at_ + kDamageCounts};
 }
 
 std::string NodeTroubles::WhyNoRoom() const {
@@ -127,15 +128,21 @@ std::string NodeTroubles::WhyNoRoom() const {
 }
 
 std::string NodeTroubles::WhyDamaged() const {
-  if (!disk_figures().is_damaged) return "";
-  return absl::StrCat(machine_.record_store()->damage().message(), kDamagedLastReplicaAdvice);
+  const absl::Status damage =
+      disk_ == nullptr ? absl::OkStatus() : machine_.record_store()->damage();
+  if (damage.ok()) return "";
+  return absl::StrCat(damage.message(),
+                      "; the node repairs that by joining again, as soon as this loses no "
+                      "memory-only actors, or a call needs the damaged records");
 }
 
-void NodeTroubles::OnRebuild(const std::string& damage) {
+void NodeTroubles::OnDamageFound(const std::string& damage) {
+  if (damage.empty()) return;
   last_damage_ = damage;
-  last_rebuild_ = machine_.control().clock().Now();
+  found_damage_at_ = machine_.control().clock().Now();
   machine_.control().log().Error(
-      "files of this node are damaged: it erases them, and fetches new replicas; check its disk",
+      "files of this node are damaged: it keeps what is whole, and gets the rest from other "
+      "replicas; check its disk",
       {{"damage", damage}});
 }
 
@@ -178,10 +185,8 @@ std::vector<std::string> NodeTroubles::Notices() const {
     if (!why.empty()) notices.push_back(std::move(why));
   }
   if (disk_figures().was_damaged) {
-    notices.push_back(
-        absl::StrCat("within the last hour it has replaced damaged files by new "
-                     "replicas, so check its disk (",
-                     last_damage_, ")"));
+    notices.push_back(absl::StrCat(
+        "within the last hour it has found damaged files, so check its disk (", last_damage_, ")"));
   }
   const absl::Duration stall = Stall();
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));

@@ -30,7 +30,10 @@ class NodeTroubles {
   // Returns the problems that the whole node has now, each as a sentence without a full stop.
   std::vector<std::string> Notices() const;
   DiskFigures disk_figures() const;
-  void OnRebuild(const std::string& damage);  // Called when the node erases its damaged files.
+  void OnDamageFound(const std::string& damage);  // See NodeDisk::Prepare(). May be empty.
+  void OnStatus(const WorkerStatus& sum) {
+    has_damaged_replicas_ = sum.damaged + sum.losses.count > 0;
+  }
   // Returns for how long the control loop has run without a pause. A node that has just started or
   // was paused has missed messages, so its silence says nothing about the network.
   absl::Duration SteadyFor() const;
@@ -55,7 +58,8 @@ class NodeTroubles {
   absl::Time say_full_again_ = absl::InfinitePast();  // When to log again that the disk is full.
   absl::Time say_damaged_again_ = absl::InfinitePast();
   std::string last_damage_;
-  absl::Time last_rebuild_ = absl::InfinitePast();
+  absl::Time found_damage_at_ = absl::InfinitePast();
+  bool has_damaged_replicas_ = false;
   absl::Time say_exhausted_again_ = absl::InfinitePast();
   // How long the disk had been blocked when this was last logged.
   absl::Duration told_stall_ = absl::ZeroDuration();

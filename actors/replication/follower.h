@@ -8,7 +8,8 @@
 //
 // In kSynced, the replica applies the batches in order. If one does not fit its data, it enters
 // kLost, and applies no more batches of this epoch unless it catches up as a learner. Updates only
-// replace older versions by newer ones (P3.3).
+// replace older versions by newer ones (P3.3). A damaged replica begins each epoch in kLost, and is
+// whole again after a snapshot (P3.31).
 #pragma once
 
 #include <cstddef>

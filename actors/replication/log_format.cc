@@ -71,17 +71,20 @@ std::optional<LogFileHead> DecodeLogFileHead(uint64_t file, std::string_view byt
 }
 
 absl::StatusOr<uint64_t> ReadLogBlocks(Id128 log, uint64_t file, std::string_view bytes,
-                                       absl::FunctionRef<absl::Status(std::string_view)> take) {
-  uint64_t end = kLogFileHeadBytes;
-  while (const auto body = BlockBodyAt({log, file, end}, bytes)) {
-    if (absl::Status taken = take(*body); !taken.ok()) return taken;
-    end += kLogBlockHeadBytes + body->size();
-  }
-  for (uint64_t later = end + kLogAlignment; later < bytes.size(); later += kLogAlignment) {
-    if (BlockHeadAt({log, file, later}, bytes))
+                                       absl::FunctionRef<absl::Status(std::string_view)> take,
+                                       const std::function<void(uint64_t offset)>& skip) {
+  for (uint64_t end = kLogFileHeadBytes;;) {
+    while (const auto body = BlockBodyAt({log, file, end}, bytes)) {
+      if (absl::Status taken = take(*body); !taken.ok()) return taken;
+      end += kLogBlockHeadBytes + body->size();
+    }
+    uint64_t later = end + kLogAlignment;
+    while (later < bytes.size() && !BlockHeadAt({log, file, later}, bytes)) later += kLogAlignment;
+    if (later >= bytes.size()) return end;
+    if (skip == nullptr)
       return absl::DataLossError(absl::StrCat("the block at byte ", end, " has a wrong checksum"));
+    skip(end = later);
   }
-  return end;
 }
 
 }  // namespace troupe

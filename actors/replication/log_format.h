@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,8 +42,10 @@ std::string EncodeLogFileHead(uint64_t file, const LogFileHead& head);  // A who
 std::optional<LogFileHead> DecodeLogFileHead(uint64_t file, std::string_view bytes);
 
 // Passes the body of each block after the file's head to `take`, and returns where the last one
-// ends. Returns DataLoss if a block is bad although a later one was begun.
+// ends. A bad block is damage if a later one was begun. Reading then calls `skip` with the offset
+// of that later block, and goes on there. Without `skip`, it returns DataLoss.
 absl::StatusOr<uint64_t> ReadLogBlocks(Id128 log, uint64_t file, std::string_view bytes,
-                                       absl::FunctionRef<absl::Status(std::string_view)> take);
+                                       absl::FunctionRef<absl::Status(std::string_view)> take,
+                                       const std::function<void(uint64_t offset)>& skip = nullptr);
 
 }  // namespace troupe

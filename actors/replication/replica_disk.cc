@@ -35,7 +35,9 @@ DiskWrite& ReplicaDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Ve
 
 void ReplicaDisk::Record(absl::Time now, const Updates& updates, const ActorStore& store,
                          uint64_t lineage, Version position) {
-  BeginWrite(store, lineage, position).updates = updates;
+  DiskWrite& write = BeginWrite(store, lineage, position);
+  write.updates = updates;
+  write.mends = std::exchange(mends_, false);
   book_.OnEntry(updates, store);
   if (book_.changed_bytes() >= kUnwrittenImageBytesMax) Checkpoint(now, store, lineage, position);
 }
@@ -57,6 +59,7 @@ void ReplicaDisk::Checkpoint(absl::Time now, const ActorStore& store, uint64_t l
   DiskWrite& write = BeginWrite(store, lineage, position);
   write.kind = DiskWrite::Kind::kCheckpoint;
   write.has_cold_actors = store.partial();
+  if (damage_ != nullptr) write.damage = damage_->Encode();
   book_.PlanCheckpoint(now, store, write);
   Imaged& imaged = imaged_.emplace_back(Imaged{write.number, write.erased});
   for (const ActorUpdate& image : write.images) imaged.actors.emplace_back(image.actor);
@@ -68,6 +71,7 @@ void ReplicaDisk::Checkpoint(absl::Time now, const ActorStore& store, uint64_t l
 void ReplicaDisk::StartOver() {
   book_ = DiskBook();
   changes_ = ChangeList();
+  damage_ = nullptr;
   starts_over_ = true;
   reads_.clear();
   swept_ = false;

@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/replication/change_list.h"
 #include "troupe/actors/replication/disk_book.h"
+#include "troupe/actors/replication/replica_damage.h"
 #include "troupe/actors/replication/replica_effects.h"
 #include "troupe/runtime/record_store.h"
 
@@ -47,6 +48,7 @@ struct RestoredReplica {
   ActorStore store;
   DiskBook book;
   ChangeList changes;
+  std::optional<ReplicaDamage> damage;
 };
 
 // A replica writes a checkpoint as soon as its changed actors reach this size, because a larger one
@@ -113,6 +115,14 @@ class ReplicaDisk {
   // to the shard itself. Entries for which `in_use` returns true stay, unless they are cold rows.
   void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView entry)> in_use);
 
+  // What the replica lacks because its files were damaged, or null if it is whole (P3.31).
+  ReplicaDamage* damage() const { return damage_.get(); }
+  void SetDamage(ReplicaDamage damage) {
+    damage_ = std::make_unique<ReplicaDamage>(std::move(damage));
+  }
+  // Makes the replica whole. The disk learns that with the next Record().
+  void OnMended() { mends_ = std::exchange(damage_, nullptr) != nullptr; }
+
   ChangeList& changes() { return changes_; }
   // The last batch that the replica has on disk.
   Version written() const { return written_; }
@@ -146,7 +156,9 @@ class ReplicaDisk {
   size_t resident_bytes_;
   DiskBook book_;
   ChangeList changes_;
+  std::unique_ptr<ReplicaDamage> damage_;
   bool starts_over_ = false;
+  bool mends_ = false;
   std::vector<DiskWrite> unbegun_;
   std::deque<Begun> begun_entries_, begun_checkpoints_;
   uint64_t last_number_ = 0;

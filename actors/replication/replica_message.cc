@@ -24,6 +24,15 @@ void Fields(auto& code, Reject& m) { code(m.promised); }
 void Fields(auto& code, Report& m) {
   code(m.request, m.chunk, m.last, m.mark, m.position).Rest(m.entries);
 }
+void Fields(auto& code, IdRange& keys) {
+  for (ActorId* id : {&keys.first, &keys.end}) code(id->type).Rest(id->key);
+}
+void Fields(auto& code, MendRequest& m) { Fields(code, m.keys); }
+void Fields(auto& code, MendPage& m) {
+  Fields(code, m.keys);
+  code(m.position, m.mark).Rest(m.damage);
+  code.Rest(m.images);
+}
 
 struct FieldWriter {
   std::string& out;
@@ -35,6 +44,7 @@ struct FieldWriter {
     return *this;
   }
   void Rest(std::string_view bytes) { (*this)(static_cast<uint32_t>(bytes.size())).out += bytes; }
+  void Rest(const std::string& bytes) { Rest(std::string_view(bytes)); }
   void Rest(const Updates& updates) {
     out.reserve(out.size() + updates.bytes().size() + 16);  // Or the padding could double the room.
     Rest(updates.bytes());
@@ -73,6 +83,7 @@ struct FieldReader {
     Expect(TakeBytes(in, count, bytes));
     return bytes;
   }
+  void Rest(std::string& bytes) { bytes = Bytes(Next<uint32_t>()); }
   void Rest(Updates& updates) {
     auto checked = Updates::Check(Bytes(Next<uint32_t>()));
     Expect(checked.has_value());

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_update.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/ids.h"
@@ -55,7 +56,8 @@ struct Snapshot {
 
 // ---- Messages to the primary.
 
-// kNone: the replica lacks its first batch or its snapshot. kLost: it could not apply a batch.
+// kNone: the replica lacks its first batch or its snapshot. kLost: it could not apply a batch, or
+// is damaged.
 enum class SyncState : uint8_t { kNone, kSynced, kLost };
 
 // Answers a heartbeat, a chunk of a snapshot, or a batch that the answer to its frame does not
@@ -103,7 +105,24 @@ struct Report {
   std::vector<Entry> entries;  // Includes tombstones.
 };
 
-using ReplicaBody = std::variant<Heartbeat, ReportRequest, Snapshot, Ack, Reject, Report>;
+// ---- Between a damaged replica that was elected, and the others (mender.h). A program that knows
+// only format level 1 is never asked.
+
+struct MendRequest {
+  IdRange keys;
+};
+
+// Answers a MendRequest with all that the replica has of the first of these keys.
+struct MendPage {
+  IdRange keys;
+  Version position;
+  Version mark;
+  Updates images;      // With the tombstones above the mark.
+  std::string damage;  // A ReplicaDamage, with the loose updates of `keys`.
+};
+
+using ReplicaBody =
+    std::variant<Heartbeat, ReportRequest, Snapshot, Ack, Reject, Report, MendRequest, MendPage>;
 
 struct ReplicaMessage {
   ShardId shard = 0;
@@ -119,7 +138,9 @@ struct ReplicaMessage {
   bool no_lease = false;     // In messages from the primary: it needs no read lease (P4.6).
   bool short_lease = false;  // In messages from the primary: it asks for a short lease (P4.7).
 
-  bool is_from_primary() const { return body.index() < ReplicaBody(Ack()).index(); }
+  bool is_from_primary() const {
+    return body.index() < ReplicaBody(Ack()).index() || std::holds_alternative<MendRequest>(body);
+  }
   ReplicaMessage Reply(ReplicaBody with) const {
     return {shard, lineage, epoch, primary, primary, 0, 0, std::move(with)};
   }

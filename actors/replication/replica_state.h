@@ -92,6 +92,7 @@ struct ReplicaState {
   }
 
   bool on_disk() const { return disk.has_value(); }
+  bool damaged() const { return disk.has_value() && disk->damage() != nullptr; }  // See P3.31.
   // Prepares the disk write of `updates`, if this replica is on disk. The store must already have
   // applied the updates, and `position` must be up to date.
   void Keep(absl::Time now, const Updates& updates) {

@@ -9,6 +9,7 @@
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/varint.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
@@ -34,9 +35,21 @@ struct ReplicaHead {
   uint32_t has_cold_actors;  // If set, a start need not try to read all images.
 };
 
+// This bit is set in the `shard` of a damaged replica's head, which its ReplicaDamage follows. A
+// program that does not know it finds the head malformed, and so does not take the replica for a
+// whole one.
+constexpr ShardId kDamagedShardBit = 1u << 31;
+// An entry with DiskWrite::mends has this mark, which is lower than that of any batch.
+constexpr Version kMarkOfMending = {0, UINT64_MAX};
+
 ReplicaHead ReplicaHeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
-  return {sequence,           write.lineage, write.position,       write.mark,
-          write.listed_since, shard,         write.has_cold_actors};
+  return {sequence,
+          write.lineage,
+          write.position,
+          write.mends ? kMarkOfMending : write.mark,
+          write.listed_since,
+          write.damage.empty() ? shard : shard | kDamagedShardBit,
+          write.has_cold_actors};
 }
 
 // An entry is ten varints, and then its updates. The first is its sequence number, which is never
@@ -82,9 +95,10 @@ std::string KeyOf(ShardId shard, char kind, ActorView actor) {
   return key;
 }
 
-PutRecord HeadRecord(const ReplicaHead& head) {
-  PutRecord record{PrefixOf(head.shard, kHeads), {}};
+PutRecord HeadRecord(const ReplicaHead& head, std::string_view damage = {}) {
+  PutRecord record{PrefixOf(head.shard & ~kDamagedShardBit, kHeads), {}};
   AppendFlat(head, record.value);
+  record.value += damage;
   return record;
 }
 
@@ -105,6 +119,34 @@ void AddToList(ShardId shard, const DiskWrite& write, std::vector<RecordChange>&
     changes.push_back(
         RecordOf(shard, kListed, {actor, ActorUpdate::Kind::kTombstone, write.position}));
   }
+}
+
+bool AnyGapHas(const std::vector<EraseRecords>& gaps, const std::string& key) {
+  return std::ranges::any_of(gaps,
+                             [&](const auto& gap) { return gap.begin <= key && key < gap.end; });
+}
+
+// Returns the first id whose image has `key` or a later key.
+ActorId FirstImageFrom(ShardId shard, const std::string& key) {
+  const std::string prefix = PrefixOf(shard) + kImage;
+  if (!key.starts_with(prefix)) return key < prefix ? IdRange().first : IdRange().end;
+  std::string type = key.substr(prefix.size(), 8);
+  type.resize(8);
+  return {FromBigEndian(type), key.substr(std::min(key.size(), prefix.size() + 8))};
+}
+
+// Returns false for an entry that may be the end of a snapshot, which skips batches.
+bool IsOneBatch(const ReplicaHead& head, const Updates& updates) {
+  for (const ActorUpdate& update : updates) {
+    if (update.version != head.position) return false;
+  }
+  return head.position.seq == 1 || (head.position.seq > 1 && head.listed_since != head.position);
+}
+
+void AddLossAt(StoredShard::Loss loss, std::vector<StoredShard::Loss>& losses) {
+  const bool repeats =
+      !losses.empty() && losses.back().at == loss.at && losses.back().file == loss.file;
+  repeats ? (void)(losses.back().is_noted &= loss.is_noted) : losses.push_back(loss);
 }
 
 [[noreturn]] void RefuseReplica(ShardId shard, const std::string& problem) {
@@ -148,14 +190,12 @@ class Reading {
 
   RestoredReplica Replica(absl::Time now, const StoredShard& stored, size_t resident_bytes) && {
     const bool has_checkpoint = stored.checkpoint == StoredShard::Checkpoint::kValid;
-    if (has_checkpoint) ReadCheckpoint(now, resident_bytes);
-    ReplicaHead head;
-    for (std::string_view rest = stored.entries, bytes; TakeEntry(rest, head, bytes);) {
-      const Updates updates = Checked(bytes);
-      if (has_checkpoint) ReadBases(now, updates);
-      Replay(now, head, updates);
-      replica_.book.OnEntry(updates, replica_.store);
-    }
+    if (!stored.losses.empty() || !stored.gaps.empty()) replica_.damage.emplace();
+    if (has_checkpoint) ReadCheckpoint(now, stored.gaps, resident_bytes);
+    ReplayLog(now, stored);
+    if (has_checkpoint) NoteGaps(stored);
+    if (replica_.damage && replica_.damage->whole()) NoteLooseDeltas();
+    if (replica_.damage && replica_.damage->whole() && !was_damaged_) replica_.damage.reset();
     const bool has_list = has_checkpoint && First(WholeList(shard_)).has_value();
     replica_.changes = {listed_since_, has_list, replica_.position};
     return std::move(replica_);
@@ -187,11 +227,20 @@ class Reading {
     return *updates;
   }
 
-  void ReadCheckpoint(absl::Time now, size_t resident_bytes) {
-    ReplicaHead head;
-    const std::string head_bytes = Get(PrefixOf(shard_, kHeads));
-    if (std::string_view in = head_bytes; !TakeFlat(in, head))
-      RefuseReplica(shard_, "the head of its checkpoint is malformed");
+  void ReadCheckpoint(absl::Time now, const std::vector<EraseRecords>& gaps,
+                      size_t resident_bytes) {
+    ReplicaHead head{};
+    const std::string head_key = PrefixOf(shard_, kHeads);
+    lacks_all_ = AnyGapHas(gaps, head_key);
+    if (!lacks_all_ || First({head_key, head_key + '\0'})) {
+      const std::string head_bytes = Get(head_key);
+      std::string_view in = head_bytes;
+      const bool sound = TakeFlat(in, head);
+      was_damaged_ = (head.shard & kDamagedShardBit) != 0;
+      if (was_damaged_) replica_.damage = ReplicaDamage::Decode(in);
+      if (!sound || (was_damaged_ && !replica_.damage))
+        RefuseReplica(shard_, "the head of its checkpoint is malformed");
+    }
     ReadImages read;
     if (!head.has_cold_actors) read = Images({{IdRange()}, resident_bytes});
     if (head.has_cold_actors || read.rest) {
@@ -199,10 +248,78 @@ class Reading {
       read = Images({{IdRange::ShardsOwnRows()}});
     }
     for (const ActorUpdate& image : read.images) replica_.store.Fill(now, image);
-    const std::string carried = Get(PrefixOf(shard_) + kCarried);
+    const std::string carried_key = PrefixOf(shard_) + kCarried;
+    const bool lacks_carried =
+        AnyGapHas(gaps, carried_key) || (lacks_all_ && !First({carried_key, carried_key + '\0'}));
+    if (lacks_carried) carried_lost_ = {{}, head.mark, head.position};
+    const std::string carried = lacks_carried ? "" : Get(carried_key);
     const Updates updates = Checked(carried);
     Replay(now, head, updates);
     replica_.book.OnCheckpoint(updates);
+    newest_image_ = head.position;
+  }
+
+  // Lost entries become a hole from the position before them to the next one that is known.
+  void ReplayLog(absl::Time now, const StoredShard& stored) {
+    auto loss = stored.losses.begin();
+    bool losing = false, is_noted = true;
+    const auto take_losses = [&](size_t at) {
+      for (; loss != stored.losses.end() && loss->at <= at; ++loss) {
+        losing = true;
+        is_noted &= loss->is_noted;
+      }
+    };
+    ReplicaHead head;
+    for (std::string_view rest = stored.entries, bytes;;) {
+      take_losses(stored.entries.size() - rest.size());
+      if (!TakeEntry(rest, head, bytes)) break;
+      const Updates updates = Checked(bytes);
+      if (replica_.damage && head.position != replica_.position) {
+        const bool is_batch = IsOneBatch(head, updates);
+        // The checkpoint may have the first part of this snapshot.
+        if (!is_batch) newest_image_ = head.position;
+        const Version upto{head.position.epoch, head.position.seq - (is_batch ? 1 : 0)};
+        if (std::exchange(losing, false)) replica_.damage->Add({{}, replica_.position, upto});
+        is_noted = true;
+      }
+      // The lost entries include an erasure.
+      lacks_all_ |= replica_.damage && replica_.lineage != 0 && head.lineage != replica_.lineage;
+      if (stored.checkpoint == StoredShard::Checkpoint::kValid) ReadBases(now, updates);
+      Replay(now, head, updates);
+      replica_.book.OnEntry(updates, replica_.store);
+      if (head.mark != kMarkOfMending || loss != stored.losses.begin() || !replica_.damage)
+        continue;
+      replica_.damage.emplace();
+      was_damaged_ = false;
+      if (stored.losses.empty() && stored.gaps.empty()) replica_.damage.reset();
+    }
+    if (!losing) return;
+    const Version noted = std::max(stored.noted_position.value_or(Version()), replica_.position);
+    replica_.damage->Add({{}, std::exchange(replica_.position, noted), noted});
+    replica_.damage->open_end |= !is_noted;
+  }
+
+  // A delta without its base proves a loss, even if nothing else does.
+  void NoteLooseDeltas() {
+    for (const auto& [key, bytes] : replica_.damage->loose) {
+      const Updates one = Updates::Unchecked(bytes);
+      if ((*one.begin()).kind == ActorUpdate::Kind::kDelta)
+        replica_.damage->Add({IdRange::Only(key.first), {}, key.second});
+    }
+  }
+
+  void NoteGaps(const StoredShard& stored) {
+    if (!replica_.damage) return;
+    ReplicaDamage& damage = *replica_.damage;
+    if (lacks_all_) damage.Add({.upto = replica_.position});
+    if (carried_lost_) damage.Add(*carried_lost_);
+    for (const EraseRecords& gap : stored.gaps) {
+      damage.Add({.keys = {FirstImageFrom(shard_, gap.begin), FirstImageFrom(shard_, gap.end)},
+                  .upto = newest_image_});
+    }
+    // Without the head, only the log knows the position.
+    damage.open_end |= AnyGapHas(stored.gaps, PrefixOf(shard_, kHeads)) && !stored.noted_position &&
+                       stored.entries.empty();
   }
 
   // Reads the images to which the deltas in `updates` apply, unless the store knows these actors.
@@ -222,10 +339,14 @@ class Reading {
     replica_.lineage = head.lineage;
     replica_.position = head.position;
     listed_since_ = head.listed_since;
-    replica_.store.RaiseMark(head.mark);
+    if (head.mark != kMarkOfMending) replica_.store.RaiseMark(head.mark);
     for (const ActorUpdate& update : updates) {
-      if (replica_.store.Apply(now, update) == ActorStore::Outcome::kWrongBase)
+      const bool fits = replica_.store.Apply(now, update) != ActorStore::Outcome::kWrongBase;
+      if (replica_.damage && (!fits || update.kind == ActorUpdate::Kind::kTombstone)) {
+        replica_.damage->AddLoose(update);
+      } else if (!fits) {
         RefuseReplica(shard_, "an update does not follow the one before it");
+      }
     }
   }
 
@@ -234,9 +355,26 @@ class Reading {
   bool aborted_ = false;
   RestoredReplica replica_;
   Version listed_since_;
+  bool was_damaged_ = false;  // The checkpoint says so, and no entry has ended that.
+  bool lacks_all_ = false;    // Any change up to the replica's position may be missing.
+  Version newest_image_;      // No image of the checkpoint is newer.
+  std::optional<DamageHole> carried_lost_;
 };
 
 }  // namespace
+
+void ForEachLogEntry(std::string_view entries,
+                     absl::FunctionRef<void(ShardId shard, Version position)> visit) {
+  ReplicaHead head;
+  for (std::string_view updates; !entries.empty();) {
+    if (entries.front() == '\0') {
+      entries.remove_prefix(1);
+      continue;
+    }
+    if (!TakeEntry(entries, head, updates)) return;
+    visit(head.shard, head.position);
+  }
+}
 
 // ---- StoredShards
 
@@ -244,8 +382,11 @@ absl::Status StoredShards::ReadCheckpoints(RecordReader& records) {
   bool sound = true;
   const auto take = [&](std::string_view key, std::string_view value) {
     using enum StoredShard::Checkpoint;
+    if (key.starts_with(kGapRecords))
+      return gaps_.push_back({std::string(key.substr(sizeof kGapRecords - 1)), std::string(value)});
     ReplicaHead head;
-    sound = sound && TakeFlat(value, head) && key == PrefixOf(head.shard, kHeads);
+    sound =
+        sound && TakeFlat(value, head) && key == PrefixOf(head.shard &= ~kDamagedShardBit, kHeads);
     if (!sound) return;
     shards_[head.shard] = {head.sequence, head.lineage == 0 ? kNone : kValid};
     last_sequence_ = std::max(last_sequence_, head.sequence);
@@ -266,15 +407,47 @@ absl::Status StoredShards::TakeEntries(std::string_view entries) {
     if (std::string_view updates; !TakeEntry(entries, head, updates))
       return absl::DataLossError("an entry is malformed");
     last_sequence_ = std::max(last_sequence_, head.sequence);
-    StoredShard& shard = shards_[head.shard];
-    if (head.sequence <= shard.sequence) continue;
-    if (head.lineage == 0) {
+    StoredShard& shard = At(head.shard);
+    if (head.sequence <= shard.sequence) {
+      shard.losses.clear();  // The checkpoint includes those entries.
+    } else if (head.lineage == 0) {
       shard = {head.sequence, kErased};
     } else {
       shard.entries += before.substr(0, before.size() - entries.size());
     }
   }
   return absl::OkStatus();
+}
+
+StoredShard& StoredShards::At(ShardId shard) {
+  const auto [entry, is_new] = shards_.try_emplace(shard);
+  if (is_new) entry->second.losses = losses_;
+  return entry->second;
+}
+
+void StoredShards::SkipEntries(uint64_t file, bool is_noted) {
+  AddLossAt({0, file, is_noted}, losses_);
+  for (auto& [id, shard] : shards_) AddLossAt({shard.entries.size(), file, is_noted}, shard.losses);
+}
+
+bool StoredShards::IsInGap(const std::string& key) const { return AnyGapHas(gaps_, key); }
+
+StoredShard StoredShards::TakeWithDamage(ShardId shard, const LogNote& noted,
+                                         const LogNote& found) {
+  using enum StoredShard::Checkpoint;
+  StoredShard stored = std::move(At(shard));
+  for (StoredShard::Loss& loss : stored.losses) loss.is_noted |= noted.is_final;
+  std::erase_if(stored.losses, [&](const StoredShard::Loss& loss) {
+    return loss.is_noted && found.EntriesOf(shard, loss.file) >= noted.EntriesOf(shard, loss.file);
+  });
+  stored.noted_position = noted.LastPositionOf(shard);
+  const std::string head = PrefixOf(shard, kHeads);
+  for (const EraseRecords& gap : gaps_) {
+    if (AnyGapHas({gap}, head) || (gap.begin < PrefixOf(shard + 1) && gap.end > PrefixOf(shard)))
+      stored.gaps.push_back(gap);
+  }
+  if (stored.checkpoint == kNone && AnyGapHas(gaps_, head)) stored.checkpoint = kValid;
+  return stored;
 }
 
 bool StoredShards::HasData() const {
@@ -305,13 +478,43 @@ ReadImages ShardRecords::Read(RecordReader& records, const DiskRead& read) const
   return Reading(shard_, read.snapshot ? *read.snapshot : records).Images(read);
 }
 
+std::vector<RecordChange> ShardRecords::Rewrite(absl::Time now, RecordReader& records,
+                                                const StoredShard& stored, size_t resident_bytes,
+                                                uint64_t sequence, const ShardEntry& entry,
+                                                ReplicaId self) const {
+  RestoredReplica replica = Read(now, records, stored, resident_bytes);
+  const bool is_void = replica.lineage != 0 && replica.lineage != entry.lineage;
+  if (is_void) {
+    const bool may_lack = replica.damage.has_value();
+    replica = {};
+    if (may_lack) replica.damage = ReplicaDamage{.open_end = true};
+  }
+  std::vector<RecordChange> changes;
+  const bool is_empty =
+      replica.lineage == 0 && replica.store.size() == 0 && !replica.store.partial();
+  const bool is_electable = Contains(entry.isr, self) || Contains(entry.elr, self);
+  if (is_empty || stored.checkpoint != StoredShard::Checkpoint::kValid)
+    EraseCheckpoint(sequence, changes);
+  if (is_empty && !(replica.damage && is_electable)) return changes;
+  DiskWrite write;
+  write.lineage = entry.lineage;
+  write.position = write.listed_since = replica.position;
+  write.mark = replica.store.mark();
+  write.has_cold_actors = replica.store.partial();
+  write.list = DiskWrite::List::kIsErased;
+  if (replica.damage) write.damage = replica.damage->Encode();
+  replica.book.PlanCheckpoint(now, replica.store, write);
+  WriteCheckpoint(sequence, write, changes);
+  return changes;
+}
+
 void ShardRecords::WriteEntry(uint64_t sequence, const DiskWrite& write, std::string& log) const {
   AppendEntry(ReplicaHeadOf(shard_, sequence, write), write.updates.bytes(), log);
 }
 
 void ShardRecords::WriteCheckpoint(uint64_t sequence, const DiskWrite& write,
                                    std::vector<RecordChange>& changes) const {
-  changes.push_back(HeadRecord(ReplicaHeadOf(shard_, sequence, write)));
+  changes.push_back(HeadRecord(ReplicaHeadOf(shard_, sequence, write), write.damage));
   changes.push_back(PutRecord{PrefixOf(shard_) + kCarried, std::string(write.updates.bytes())});
   for (const ActorUpdate& image : write.images) changes.push_back(RecordOf(shard_, kImage, image));
   for (const ActorId& actor : write.erased)

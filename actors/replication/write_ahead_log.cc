@@ -13,55 +13,78 @@ namespace {
 constexpr uint64_t kLogFileBytesMax = 16 << 20;  // A start has one whole file in memory at a time.
 constexpr size_t kKeptBlockBytesMax = 256 << 10;
 
-absl::Status LogIsDamaged(uint64_t file, absl::string_view how) {
-  return absl::DataLossError(
-      absl::StrCat("file ", file, " of the write-ahead log (folder \"log\") is damaged: ", how));
-}
+constexpr uint64_t kUnknownLogOffset = UINT64_MAX;
 
 }  // namespace
 
 // ---- Reading
 
-absl::Status WriteAheadLog::Read(uint64_t first,
-                                 absl::FunctionRef<absl::Status(std::string_view)> take) {
+absl::Status WriteAheadLog::Read(uint64_t first, const LogPlace& end, Reader& reader) {
   const auto all = files_.List();
   if (!all.ok()) return all.status();
+  // The last block may be unflushed, or only in the cache after a failed flush. This process will
+  // build on what it reads, so it reads what is on the disk (P3.28).
+  if (!all->empty()) {
+    absl::Status settled = files_.Flush(all->back());
+    if (settled.ok()) settled = files_.DropCache(all->back());
+    if (!settled.ok()) return settled;
+  }
+  const Id128 new_id = std::exchange(id_, end.log);
   uint64_t expected = first;
+  const auto miss_before = [&](uint64_t file) {
+    for (; expected < file; ++expected) {
+      reader.Skip(file_ = expected, kUnknownLogOffset, "it is missing");
+      offset_ = kUnknownLogOffset;
+    }
+  };
   for (const uint64_t file : *all) {
     if (file < first) continue;  // The process has crashed before it could remove this file.
-    if (file != expected++) return LogIsDamaged(expected - 1, "it is missing");
-    const auto whole = ReadFile(file, all->back(), take);
-    if (!whole.ok()) return whole.status();
-    if (*whole) file_ = file;
+    miss_before(file);
+    const auto bytes = files_.Read(file);
+    if (!bytes.ok()) return bytes.status();
+    // A file grows only after its head is flushed, so only a short one can be unfinished.
+    if (file == all->back() && bytes->size() <= EncodeLogFileHead(file, {}).size() &&
+        !DecodeLogFileHead(file, *bytes))
+      break;
+    if (absl::Status read = ReadFile(file, *bytes, reader); !read.ok()) return read;
+    expected = file + 1;
   }
+  miss_before(end.file + 1);
+  if (file_ == end.file && offset_ < end.offset) {
+    reader.Skip(file_, kUnknownLogOffset,
+                absl::StrCat("it was flushed up to byte ", end.offset,
+                             ", but can be read only up to byte ", offset_));
+  }
+  if (id_.IsZero()) id_ = new_id;
   flushed_ = {id_, file_, offset_};
-  // A killed process may have left its last block unflushed. This process will rely on that block,
-  // so it must flush it.
-  return file_ == 0 ? absl::OkStatus() : files_.Flush(file_);
+  return absl::OkStatus();
 }
 
-// Returns false for a last file whose creation was interrupted.
-absl::StatusOr<bool> WriteAheadLog::ReadFile(
-    uint64_t file, uint64_t last, absl::FunctionRef<absl::Status(std::string_view)> take) {
-  const auto bytes = files_.Read(file);
-  if (!bytes.ok()) return bytes.status();
-  const auto head = DecodeLogFileHead(file, *bytes);
-  if (!head) {
-    // A file grows only after its head is flushed, so a longer file with a bad head is damaged.
-    if (file == last && bytes->size() <= EncodeLogFileHead(file, {}).size()) return false;
-    return LogIsDamaged(file, "its head has a wrong checksum");
+absl::Status WriteAheadLog::ReadFile(uint64_t file, std::string_view bytes, Reader& reader) {
+  const auto head = DecodeLogFileHead(file, bytes);
+  if (head && id_.IsZero()) id_ = head->log;
+  const bool fits = head && head->log == id_;
+  if (file_ != 0 && offset_ != kUnknownLogOffset && (!fits || head->previous_bytes != offset_)) {
+    reader.Skip(file_, fits ? head->previous_bytes : kUnknownLogOffset,
+                absl::StrCat("it is known to be whole only up to byte ", offset_));
   }
-  if (file_ != 0 && head->log != id_) return LogIsDamaged(file, "it belongs to another log");
-  if (file_ != 0 && head->previous_bytes != offset_)
-    return LogIsDamaged(file_, absl::StrCat("it can be read only up to byte ", offset_));
-  id_ = head->log;
-  const auto end = ReadLogBlocks(id_, file, *bytes, [&](std::string_view body) {
+  file_ = file;
+  if (!head) reader.Skip(file, 0, "its head has a wrong checksum");
+  bool has_blocks = false;
+  const auto take = [&](std::string_view body) {
+    has_blocks = true;
     bytes_ += body.size();
-    return take(body);
+    return reader.Take({id_, file, static_cast<uint64_t>(body.end() - bytes.begin())}, body);
+  };
+  const auto end = ReadLogBlocks(id_, file, bytes, take, [&](uint64_t offset) {
+    reader.Skip(file, offset,
+                absl::StrCat("the block before byte ", offset, " has a wrong checksum"));
   });
-  if (!end.ok()) return LogIsDamaged(file, end.status().message());
-  offset_ = *end;
-  return true;
+  if (!end.ok()) return end.status();
+  offset_ = fits || has_blocks ? *end : kUnknownLogOffset;
+  if (offset_ == kUnknownLogOffset)
+    reader.Skip(file, offset_, "it has no block that belongs to the folder \"records\"");
+  return absl::OkStatus();
 }
 
 // ---- Requests
@@ -167,10 +190,13 @@ void WriteAheadLog::FlushBlock() {
   // A waiter hears of success only if its bytes were in the block that was flushed (P3.19).
   TROUPE_INVARIANT(writing_.waiters.empty() || !writing_.bytes.empty(), writing_.waiters.size());
   offset_ += writing_.bytes.size();
-  writing_.bytes.clear();
-  if (writing_.bytes.capacity() > kKeptBlockBytesMax) writing_.bytes.shrink_to_fit();
   if (std::lock_guard lock(mutex_); failed_.ok()) flushed_ = {id_, file_, offset_};
   Resolve(writing_.waiters, failed_);
+  const std::string_view block = writing_.bytes;
+  if (failed_.ok())
+    on_flushed_({id_, file_, offset_}, block.substr(std::min(block.size(), kLogBlockHeadBytes)));
+  writing_.bytes.clear();
+  if (writing_.bytes.capacity() > kKeptBlockBytesMax) writing_.bytes.shrink_to_fit();
   std::lock_guard lock(mutex_);
   writing_.since = absl::InfiniteFuture();
   running_ = !next_.bytes.empty() || !want_file_.empty();

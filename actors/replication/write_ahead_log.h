@@ -11,13 +11,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "kj/async.h"
 #include "troupe/actors/replication/log_format.h"
@@ -27,12 +27,27 @@ namespace troupe {
 
 class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
  public:
-  // `files` outlives all calls. The log gets `new_id` unless Read() finds a file.
-  WriteAheadLog(LogFiles& files, Id128 new_id) : files_(files), id_(new_id) {}
+  // Gets the body of a block, which may be empty, and the place where the block ends.
+  using OnBlock = std::function<void(const LogPlace& end, std::string_view body)>;
+  // `files` outlives all calls. The log gets `new_id` unless Read() finds one. `on_flushed` runs on
+  // the thread of the files.
+  WriteAheadLog(LogFiles& files, Id128 new_id, OnBlock on_flushed)
+      : files_(files), id_(new_id), on_flushed_(std::move(on_flushed)) {}
 
-  // Passes the bytes of each block to `take`, from the file `first` on. Blocks, and must be the
-  // first call. Errors: those of `take` and of the files; DataLoss for a damaged or missing file.
-  absl::Status Read(uint64_t first, absl::FunctionRef<absl::Status(std::string_view)> take);
+  class Reader {
+   public:
+    virtual absl::Status Take(const LogPlace& end, std::string_view body) = 0;
+    // Says that the bytes of `file` before `offset`, back to the last block, cannot be read. The
+    // offset is UINT64_MAX if the file's length is not known.
+    virtual void Skip(uint64_t file, uint64_t offset, const std::string& why) = 0;
+
+   protected:
+    ~Reader() = default;
+  };
+  // Reads the files from `first` on, which must reach at least to `end`. If its `log` is zero, the
+  // first file says which log this is. Blocks, and must be the first call. After a Skip(), nothing
+  // may be appended before BeginFile(). Errors: those of Take() and of the files.
+  absl::Status Read(uint64_t first, const LogPlace& end, Reader& reader);
 
   // Resolves when `bytes` would survive a loss of power. Their size is a multiple of 8.
   kj::Promise<void> Append(Host& host, std::string_view bytes);
@@ -66,8 +81,7 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
 
   static kj::Promise<void> Await(Host& host, std::vector<Waiter>& waiters);
   static void Resolve(std::vector<Waiter>& waiters, const absl::Status& status);
-  absl::StatusOr<bool> ReadFile(uint64_t file, uint64_t last,
-                                absl::FunctionRef<absl::Status(std::string_view)> take);
+  absl::Status ReadFile(uint64_t file, std::string_view bytes, Reader& reader);
   void Later(void (WriteAheadLog::*step)(), absl::Duration pause = absl::ZeroDuration());
   void WriteBlock();
   void FlushBlock();
@@ -75,6 +89,7 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
 
   LogFiles& files_;
   Id128 id_;
+  const OnBlock on_flushed_;
   std::atomic<uint64_t> file_ = 0;
   std::atomic<uint64_t> bytes_ = 0;
   std::atomic<bool> lacks_room_ = false;

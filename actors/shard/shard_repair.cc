@@ -6,6 +6,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/repair.capnp.h"
 #include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/shard/shard_salvage.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/message_bytes.h"
 
@@ -140,6 +141,8 @@ class ShardRepair {
 Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
                      const Payload& params) {
   const MessageIn<wire::RepairRequest> request(params.bytes());
+  if (request->getSubject() == wire::RepairRequest::Subject::LOSSES)
+    return AnswerSalvage(shard, map, now, params);
   ShardRepair repair(shard, map, *request);
   const bool of_runs = request->getSubject() == wire::RepairRequest::Subject::RUNS;
   of_runs ? repair.VisitRuns(now) : repair.VisitDeadLetters();

@@ -11,6 +11,7 @@
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/schemas/encode_schema.h"
+#include "troupe/actors/shard/shard_salvage.h"
 #include "troupe/actors/worker/own_origin.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
@@ -382,8 +383,13 @@ WorkerStatus Worker::status() const {
     out.closed += local_shard->closed();
     out.set_back += local_shard->lost_calls();
     const ShardReplica& replica = local_shard->replica();
+    out.damaged += replica.state().damaged();
+    const ShardLoss loss = FindLoss(replica, *self_.map);
+    out.losses.Add(loss.what.empty() ? 0 : 1, [&loss] { return loss.what; });
+    out.whole_nowhere += !loss.what.empty() && loss.awaited.empty();
     const ShardEntry& entry = self_.map->shards[replica.shard()];
-    if (replica.unchecked() && entry.primary == self_.introduction.boot) {
+    if (replica.unchecked() && replica.mender() == nullptr &&
+        entry.primary == self_.introduction.boot) {
       ReplicaSet down = Union(entry.isr, entry.elr);
       std::erase_if(down, [&](ReplicaId id) { return self_.map->IsUp(id); });
       out.unchecked += !down.empty();

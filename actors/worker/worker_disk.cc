@@ -119,6 +119,12 @@ void WorkerDisk::EraseData(ShardId shard) {
   write_.RequestLast();
 }
 
+void WorkerDisk::FlushToMeasure() {
+  if (self_.options.log == nullptr) return;
+  if (entries_.empty()) entries_.push_back('\0');  // A reader skips it as padding.
+  write_.RequestLast();
+}
+
 void WorkerDisk::AppendEntries() {
   constexpr size_t kKeptBytesMax = 256 << 10;
   entries_.append(-entries_.size() % 8, '\0');  // The log takes whole words.
@@ -127,7 +133,8 @@ void WorkerDisk::AppendEntries() {
   if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();
   self_.tasks.add(OrEnd(flushed.then([this, began = self_.Now(), last = last_entry_,
                                       receipts = std::exchange(entry_receipts_, {})] {
-    self_.flushes.Note(self_.Now() - began);
+    last_flush_took_ = self_.Now() - began;
+    self_.flushes.Note(last_flush_took_);
     Report(receipts);
     flushed_(last);
   })));

@@ -46,6 +46,9 @@ class WorkerDisk final : public ShardDisk {
   // Resolves when the record store has all checkpoints that were passed in so far.
   kj::Promise<void> WriteCheckpoints();
   bool IsFull() const;
+  // Flushes the log although there is no entry, so that the disk's speed can be measured (P3.25).
+  void FlushToMeasure();
+  absl::Duration last_flush_took() const { return last_flush_took_; }
   // Returns for how long the oldest read has been running, without the time in which this event
   // loop was blocked.
   absl::Duration ReadsOwe(absl::Time now) const {
@@ -90,6 +93,7 @@ class WorkerDisk final : public ShardDisk {
   std::vector<Shard> shards_;
   uint64_t last_sequence_ = 0;
   uint64_t last_entry_ = 0;
+  absl::Duration last_flush_took_;
   // The log entries and checkpoints of this round of the event loop, and the writes that they
   // belong to.
   std::string entries_;

@@ -9,6 +9,16 @@ namespace troupe {
 
 std::vector<std::string> WorkerStatus::Notices() const {
   std::vector<std::string> notices;
+  if (losses.count > 0) {
+    notices.push_back(absl::StrCat(losses.count,
+                                   " shards have records that are damaged on all running nodes: ",
+                                   absl::StrJoin(losses.examples, "; "),
+                                   losses.count > losses.examples.size() ? "; and more" : "",
+                                   ". Their calls fail: see `troupe salvage`"));
+  } else if (damaged > 0) {
+    notices.push_back(absl::StrCat(
+        damaged, " of its replicas are damaged, and wait for their repair from other nodes"));
+  }
   if (set_back > 0) {
     notices.push_back(absl::StrCat(
         "answered calls of ", set_back,
@@ -58,6 +68,9 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   stored_actors += more.stored_actors;
   serving += more.serving;
   restoring += more.restoring;
+  damaged += more.damaged;
+  whole_nowhere += more.whole_nowhere;
+  losses.Add(more.losses);
   closed += more.closed;
   unchecked += more.unchecked;
   awaited.insert(more.awaited.begin(), more.awaited.end());

@@ -5,10 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.codec.h"
-#include "troupe/membership/joining/seen_map.h"
 #include "troupe/membership/map/limits.h"
-#include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/backoff.h"
@@ -29,9 +28,40 @@ constexpr Backoff kJoinAgain{absl::Milliseconds(50), absl::Seconds(2)};
 // is about to end.
 constexpr absl::Duration kLeftover = absl::Seconds(3);
 
-absl::Status Damaged(const absl::Status& status) {
-  return absl::DataLossError(
-      absl::StrCat("record \"identity\" of the data directory: ", std::string(status.message())));
+constexpr char kVoteRecord[] = "acceptor";
+
+// These return NotFound for a missing record.
+absl::StatusOr<StoredIdentity> ReadIdentity(DataDirectory& directory) {
+  const auto record = directory.Read(kIdentityRecord);
+  if (!record.ok()) return record.status();
+  if (!record->has_value()) return absl::NotFoundError("the file \"identity\" is missing");
+  auto stored = codec::Decode<control::Identity, StoredIdentity>(**record, kValueBytesMax);
+  if (stored.ok() && !stored->storage.IsZero()) return stored;
+  return absl::DataLossError("the file \"identity\" is malformed");
+}
+
+absl::StatusOr<StoredAcceptor> ReadStoredVote(DataDirectory& directory) {
+  const auto record = directory.Read(kVoteRecord);
+  if (!record.ok()) return record.status();
+  if (!record->has_value()) return absl::NotFoundError("the file \"acceptor\" is missing");
+  if ((*record)->empty()) return StoredAcceptor();
+  auto stored = DecodeStoredAcceptor(**record);
+  if (stored.ok() || absl::IsUnimplemented(stored.status())) return stored;
+  return absl::DataLossError("the file \"acceptor\" is malformed");
+}
+
+// Returns the newest cluster map that can be read from the directory.
+std::optional<ClusterState> ReadAnyMap(DataDirectory& directory,
+                                       const absl::StatusOr<StoredAcceptor>& vote) {
+  std::optional<ClusterState> newest;
+  const auto take = [&newest](absl::StatusOr<ClusterState> map) {
+    if (map.ok() && (!newest || IsNewer(*map, *newest))) newest = *std::move(map);
+  };
+  if (const auto record = directory.Read("map"); record.ok() && record->has_value())
+    take(DecodeClusterState(**record));
+  if (vote.ok() && vote->state.chosen != nullptr) take(StateOf(*vote->state.chosen));
+  if (vote.ok() && vote->state.value != nullptr && !newest) take(StateOf(*vote->state.value));
+  return newest;
 }
 
 }  // namespace
@@ -50,24 +80,39 @@ JoinRequester::JoinRequester(Self& self, GossipShell& gossip, MapStore& maps, Re
 absl::Status JoinRequester::Load() {
   auto* directory = self_.machine.data_directory();
   if (directory == nullptr) return absl::OkStatus();
-  auto record = directory->Read(kIdentityRecord);
-  if (!record.ok()) return record.status();
-  if (!record->has_value()) {
-    if (const auto map = directory->Read("map"); map.ok() && map->has_value()) {
-      return absl::DataLossError(
-          "the data directory has lost its file \"identity\": put it back or, if the other nodes "
-          "have replicas in sync, start this node on an empty data directory");
-    }
+  const auto stored = ReadIdentity(*directory);
+  const auto vote = ReadStoredVote(*directory);
+  const std::optional<ClusterState> map = ReadAnyMap(*directory, vote);
+  clears_vote_ = absl::IsDataLoss(vote.status()) || absl::IsNotFound(vote.status());
+  const auto map_record = directory->Read("map");
+  if (absl::IsNotFound(stored.status()) && !map && map_record.ok() && !map_record->has_value()) {
     self_.storage = self_.host.RandomId();
     return absl::OkStatus();
   }
-  const auto stored = codec::Decode<control::Identity, StoredIdentity>(**record, kValueBytesMax);
-  if (!stored.ok()) return Damaged(stored.status());
-  const auto& [storage, node, nonces, birth, copy_of] = *stored;
+  if (!stored.ok()) {
+    if (!absl::IsDataLoss(stored.status()) && !absl::IsNotFound(stored.status()))
+      return stored.status();
+    // The map on this disk names the last process that has joined on it.
+    const NodeEntry* entry = map ? map->FindNode(self_.name()) : nullptr;
+    const bool is_foreign =
+        vote.ok() && !vote->voter.node.empty() && vote->voter.node != self_.name();
+    if (entry == nullptr || entry->storage.IsZero() || is_foreign) {
+      return absl::DataLossError(
+          absl::StrCat("the data directory has lost its file \"identity\", and nothing else shows "
+                       "that it belongs "
+                       "to node ",
+                       self_.name(), ": ", stored.status().message()));
+    }
+    self_.storage = entry->storage;
+    self_.nonces = {entry->nonce};
+    GiveUpVote(std::string(stored.status().message()));
+    return absl::OkStatus();
+  }
+  const auto& [storage, node, nonces, birth, copy_of, lost_vote] = *stored;
   self_.storage = storage;
   self_.nonces = nonces;
   self_.copy_of = copy_of;
-  if (self_.storage.IsZero()) return Damaged(absl::InvalidArgumentError("it has no storage id"));
+  self_.lost_vote = lost_vote;
   if (node != self_.name()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the data directory belongs to node ", node, ", but this is node ",
@@ -82,22 +127,48 @@ absl::Status JoinRequester::Load() {
         {{"original", self_.storage.ToString()}});
     if (self_.copy_of.IsZero()) self_.copy_of = self_.storage;
     self_.storage = self_.host.RandomId();
+    self_.lost_vote = false;
+    return absl::OkStatus();
   }
+  const bool has_voted = map && std::ranges::count(map->voters, self_.voter()) > 0;
+  if (absl::IsDataLoss(vote.status()) || (absl::IsNotFound(vote.status()) && has_voted))
+    GiveUpVote(std::string(vote.status().message()));
   return absl::OkStatus();
+}
+
+// A voter that may have forgotten a promise must not vote again under its id (P2.3).
+void JoinRequester::GiveUpVote(const std::string& why) {
+  self_.log().Error(
+      "files of this node are damaged: it keeps its replicas, but votes only when it is admitted "
+      "anew; check its disk",
+      {{"damage", why}});
+  if (self_.copy_of.IsZero()) {
+    self_.copy_of = self_.storage;
+    self_.lost_vote = true;
+  }
+  self_.storage = self_.host.RandomId();
 }
 
 kj::Promise<void> JoinRequester::WriteIdentity() {
   auto* directory = self_.machine.data_directory();
   if (directory == nullptr) return kj::READY_NOW;
-  const StoredIdentity stored{self_.storage, self_.name(), self_.nonces, directory->Birth(),
-                              self_.copy_of};
+  const StoredIdentity stored{self_.storage, self_.name(),
+                              self_.nonces,  directory->Birth(),
+                              self_.copy_of, self_.lost_vote && !self_.copy_of.IsZero()};
   return directory->Write(kIdentityRecord, codec::Encode<control::Identity>(stored));
 }
 
 kj::Promise<void> JoinRequester::Prepare() {
   self_.nonces.push_back(self_.nonce);
   if (self_.nonces.size() > kNoncesMax) self_.nonces.erase(self_.nonces.begin());
-  return WriteUntilDone().then([this] { prepared_ = true; });
+  return WriteUntilDone().then([this] {
+    prepared_ = true;
+    // An empty record tells the next start that none was lost. It is written before any vote under
+    // a new id, and after that id.
+    if (clears_vote_ && shell_.voter().state().promised == Ballot())
+      tasks_.add(
+          self_.machine.data_directory()->Write(kVoteRecord, {}).catch_([](kj::Exception&&) {}));
+  });
 }
 
 kj::Promise<void> JoinRequester::WriteUntilDone() {
@@ -166,12 +237,16 @@ Join JoinRequester::Command() const {
   command.roles = self_.options.roles;
   command.storage = self_.storage;
   command.types = self_.options.types;
-  command.disk_is_damaged = !self_.disk_damage.empty();
   command.time_ms = std::max<int64_t>(absl::ToUnixMillis(self_.host.clock().WallNow()), 0);
   command.retires = self_.options.retires;
   if (const NodeEntry* entry = maps_.map()->FindNode(self_.name())) {
     command.replaces = entry->boot;
-    command.holds_data_lock = !self_.storage.IsZero() && entry->storage == self_.storage;
+    if (self_.lost_vote && std::ranges::count(self_.nonces, entry->nonce) > 0 &&
+        entry->storage != self_.storage)
+      command.former_storage = entry->storage;
+    command.holds_data_lock =
+        !entry->storage.IsZero() &&
+        (entry->storage == self_.storage || entry->storage == command.former_storage);
   }
   return command;
 }
@@ -184,7 +259,13 @@ kj::Promise<void> JoinRequester::Try() {
     shell_.voter().BecomeNew();
     return WriteUntilDone().then([this] { return Try(); });
   }
-  if (KeepsDamagedFiles()) return TryLater();
+  if (!self_.disk_damage.empty()) {
+    trouble_ = self_.disk_damage;
+    return self_.host.timer().afterDelay(KjWait(kJoinAgain.Next({}))).then([this] {
+      if (self_.disk_damage.empty()) trouble_.clear();
+      return Try();
+    });
+  }
   auto command = Command();
   auto tried = shell_.Execute(command, kTryLimit);
   return tried.then([this, command](absl::Status&& status) -> kj::Promise<void> {
@@ -202,23 +283,6 @@ kj::Promise<void> JoinRequester::Try() {
 kj::Promise<void> JoinRequester::TryLater() {
   wait_ = kJoinAgain.Next(wait_);
   return self_.host.timer().afterDelay(KjWait(wait_)).then([this] { return Try(); });
-}
-
-// Returns true if this node must not join yet, because its damaged disk may have the last replica
-// of a shard. A node erases its damaged files as soon as it has joined. The voters check that other
-// nodes have those shards, but after a power failure their map lists nodes that have not come back.
-// So this node also asks gossip.
-bool JoinRequester::KeepsDamagedFiles() {
-  const NodeEntry* entry = maps_.map()->FindNode(self_.name());
-  if (self_.disk_damage.empty() || entry == nullptr) return false;
-  const ClusterState seen = SeenMap(self_, gossip_.swim(), *maps_.map());
-  if (CountLastReplicas(seen, entry->boot, Kept::kOnDisk) == 0) return false;
-  trouble_ = self_.disk_damage + kDamagedLastReplicaAdvice;
-  if (self_.Now() >= std::max(say_at_, self_.started + kLeftover)) {
-    self_.log().Error("not joined yet", {{"reason", trouble_}});
-    say_at_ = self_.Now() + absl::Seconds(10);
-  }
-  return true;
 }
 
 void JoinRequester::Explain(const absl::Status& status, const Join& command) {

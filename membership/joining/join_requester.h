@@ -35,6 +35,7 @@ struct StoredIdentity {
   std::vector<Id128> nonces;
   uint64_t birth = 0;
   Id128 copy_of;
+  bool lost_vote = false;
 };
 
 class JoinRequester {
@@ -44,8 +45,9 @@ class JoinRequester {
                 Announcer& announcer);
   KJ_DISALLOW_COPY(JoinRequester);
 
-  // Reads the identity record. If there is none, chooses a random storage id. Errors: DataLoss if
-  // the record is damaged, FailedPrecondition if the directory belongs to another node.
+  // Reads the identity record. If there is none, chooses a random storage id. So it does if that
+  // record or the vote is damaged (P2.3). Errors: DataLoss if nothing says whose directory this is,
+  // FailedPrecondition if it belongs to another node.
   absl::Status Load();
   // Resolves when the identity record is on disk, with the nonce of this process. Before that, this
   // node must neither join nor create a cluster. Retries as long as the disk cannot be written.
@@ -61,7 +63,7 @@ class JoinRequester {
   kj::Promise<void> WriteIdentity();
   kj::Promise<void> WriteUntilDone();
   bool StorageIsOurs() const;
-  bool KeepsDamagedFiles();
+  void GiveUpVote(const std::string& why);
   kj::Promise<void> Try();
   kj::Promise<void> TryLater();
   Join Command() const;
@@ -75,7 +77,8 @@ class JoinRequester {
   std::string trouble_;
   bool trying_ = false;
   bool prepared_ = false;
-  bool superseded_ = false;  // True once this node has logged that another process has its name.
+  bool clears_vote_ = false;  // The record of the vote is damaged or missing.
+  bool superseded_ = false;   // True once this node has logged that another process has its name.
   absl::Duration wait_ = absl::ZeroDuration();
   absl::Time refused_since_ = absl::InfiniteFuture();
   absl::Time say_at_ = absl::InfinitePast();

@@ -28,10 +28,11 @@ struct Self {
   std::string address;      // The address that others dial.
   Id128 nonce;              // Random id of this process.
   Id128 storage;            // Id of the data directory. Zero if there is none.
-  std::string disk_damage;  // Describes any damage to the actors stored there. Else empty.
+  std::string disk_damage;  // Why the actors stored there cannot be used yet. Else empty.
   // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
   // is zero. It is also reset to zero when this process has joined as a member.
   Id128 copy_of;
+  bool lost_vote = false;  // `copy_of` is this directory itself, before its vote was damaged.
   // Nonces of the processes that may have joined with the data directory, the oldest first. The
   // nonce of this process is the last.
   std::vector<Id128> nonces;
@@ -60,8 +61,8 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(),          nonce,         {address},       options.zone,         options.roles,
-            storage,         options.types, options.retires, !disk_damage.empty(), options.build,
+    return {name(),          nonce,         {address},       options.zone, options.roles,
+            storage,         options.types, options.retires, false,        options.build,
             options.workers, known_level,   kVersion};
   }
 

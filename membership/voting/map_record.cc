@@ -21,16 +21,26 @@ absl::Status MapRecord::Load(const AcceptorState& voter) {
   auto* directory = self_.machine.data_directory();
   if (directory == nullptr) return absl::OkStatus();
   auto record = directory->Read(kMapRecord);
-  if (!record.ok()) return record.status();
-  if (record->has_value() && !(*record)->empty()) {
+  absl::Status read = record.status();
+  if (!read.ok() && !absl::IsDataLoss(read)) return read;
+  if (read.ok() && record->has_value() && !(*record)->empty()) {
     auto value = ValueOf(**record);
-    absl::Status adopted = value.status();
-    if (value.ok()) adopted = maps_.Adopt(*value).status();
-    if (absl::IsUnimplemented(adopted)) return DirectoryIsTooNew(adopted);
-    if (!adopted.ok()) {
+    read = value.ok() ? maps_.Adopt(*value).status() : value.status();
+    if (absl::IsUnimplemented(read)) return DirectoryIsTooNew(read);
+  }
+  if (!read.ok()) {
+    // What the only voter has accepted is chosen.
+    if (voter.value != nullptr && voter.value->voters == std::vector{self_.voter()} &&
+        voter.value->pending.empty())
+      maps_.Adopt(voter.value).IgnoreError();
+    // Other nodes have the map. A node that knows none would found a cluster over its data.
+    if (maps_.map() == nullptr && voter.chosen == nullptr && self_.options.seeds.empty()) {
       return absl::DataLossError(
-          absl::StrCat("record \"map\" of the data directory: ", std::string(adopted.message())));
+          absl::StrCat("record \"map\" of the data directory: ", read.message(),
+                       "; or name the other nodes by --join"));
     }
+    self_.log().Error("the file \"map\" is damaged, and is replaced; check the disk",
+                      {{"damage", std::string(read.message())}});
   }
   if (voter.chosen != nullptr && voter.chosen->version > maps_.version()) {
     return maps_.Adopt(voter.chosen).status();

@@ -25,14 +25,12 @@ absl::Status StoredVoter::Load() {
   auto* directory = self_.machine.data_directory();
   if (directory == nullptr) return absl::OkStatus();
   auto record = directory->Read(kAcceptorRecord);
-  if (!record.ok()) return record.status();
+  // If the record is damaged, JoinRequester::Load() has given this voter a new id.
+  if (!record.ok()) return absl::IsDataLoss(record.status()) ? absl::OkStatus() : record.status();
   if (!record->has_value() || (*record)->empty()) return absl::OkStatus();
   auto stored = DecodeStoredAcceptor(**record);
   if (absl::IsUnimplemented(stored.status())) return DirectoryIsTooNew(stored.status());
-  if (!stored.ok()) {
-    return absl::DataLossError(absl::StrCat("record \"acceptor\" of the data directory: ",
-                                            std::string(stored.status().message())));
-  }
+  if (!stored.ok()) return absl::OkStatus();
   // If the data directory is a copy, this voter has a new id. Load the state of the original
   // directory's voter anyway, because no other node may know the cluster map that it had accepted.
   const VoterId original{self_.name(), self_.copy_of};

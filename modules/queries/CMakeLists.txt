@@ -1,5 +1,5 @@
 troupe_module(queries ROOMS . client shard
-  HEADERS queries.h repairs.h
+  HEADERS queries.h repairs.h salvage.h
   MODULE_HEADERS client/from_node.h
   PRIVATE_INCLUDES actors/activation/framework_methods.h actors/calls/call.h
     actors/calls/interception.h actors/calls/part_method.h actors/repair.capnp.h

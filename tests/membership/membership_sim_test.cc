@@ -1469,7 +1469,7 @@ TEST_P(MembershipSim, ANewerRunVoidsTheOlderLinkAndItsUnreadFrames) {
   EXPECT_EQ(world.StateIn("a", "b"), NodeState::kUp) << world.Log();
 }
 
-TEST_P(MembershipSim, ADamagedDirectoryIsSaidAtStart) {
+TEST_P(MembershipSim, ASingleNodeComesBackWithADamagedRecord) {
   for (const auto* record : {"identity", "acceptor", "map"}) {
     MembershipWorld world(seed(), {}, Disks::kKept);
     world.AddMachines({"a"});
@@ -1479,8 +1479,9 @@ TEST_P(MembershipSim, ADamagedDirectoryIsSaidAtStart) {
     world.Kill("a");
     world.world().disk("a").Damage(record);
     world.world().Restart("a");
-    EXPECT_EQ(world.TryStart("a", world.OptionsOf("a", {})).code(), absl::StatusCode::kDataLoss)
-        << record;
+    ASSERT_TRUE(world.TryStart("a", world.OptionsOf("a", {})).ok()) << record;
+    EXPECT_TRUE(world.Until([&] { return world.Formed({"a"}); }, absl::Seconds(20))) << world.Log();
+    EXPECT_THAT(world.Log(), ::testing::HasSubstr("damaged")) << record;
   }
 }
 

@@ -12,24 +12,37 @@ using ::testing::Not;
 class DamageTest : public OnDiskFixture {
  protected:
   // Starts a cluster whose actors are on disk only.
-  void StartCold(Names names = {"a", "b", "c"}, uint32_t replicas = 3) {
+  void StartCold(Names names = {"a", "b", "c"}, uint32_t shards = 8) {
     auto options = OnDisk();
-    options.config.replicas = replicas;
+    options.config.shards = shards;
     options.node.replica.resident_bytes = 0;
     options.node.disk = {.log_bytes = 1, .scrub_rest = absl::Seconds(20)};
     Start(std::move(names), options);
     AddToAll(1);
     cluster_->Run(absl::Seconds(4));
   }
-  std::string DamageAnImage(const std::string& name) {
-    SimRecords& records = DiskOf(name).record_store();
-    for (const auto& [key, value] : records.contents()) {
-      if (!key.starts_with('s') || key.find("c1") == key.npos) continue;
-      records.Damage(key);
-      return key;
+  // Returns the keys of the images of counters, in their order on the disk.
+  std::vector<std::string> ImagesOf(const std::string& name) {
+    std::vector<std::string> keys;
+    for (const auto& [key, value] : DiskOf(name).record_store().contents()) {
+      if (key.starts_with('s') && key.size() > 14 && key[5] == 'I' && key[14] == 'c')
+        keys.push_back(key);
     }
-    ADD_FAILURE() << name << " has no image";
-    return "";
+    return keys;
+  }
+  void DamageImage(const std::string& name, size_t index = 1) {
+    DiskOf(name).record_store().Damage(ImagesOf(name).at(index));
+  }
+  size_t DamagedReplicas() {
+    size_t count = 0;
+    for (const auto& name : cluster_->names()) {
+      if (!cluster_->has(name)) continue;
+      cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
+        count += replica.state().damaged();
+        EXPECT_FALSE(replica.state().damaged() && replica.epoch() != 0);
+      });
+    }
+    return count;
   }
   std::string& NewestLogFile(const std::string& name) {
     return DiskOf(name).log().files().rbegin()->second.bytes;
@@ -37,7 +50,8 @@ class DamageTest : public OnDiskFixture {
   // Expects that the node's disk alone now has all state.
   void ExpectRebuilt(const std::string& name, uint64_t value) {
     AwaitStable();
-    EXPECT_TRUE(InLog("it erases them, and fetches new replicas"));
+    EXPECT_TRUE(InLog("it keeps what is whole"));
+    EXPECT_EQ(DamagedReplicas(), 0u);
     PowerOffAll();
     for (const auto& other : cluster_->names()) {
       if (other != name && other != "b") DiskOf(other).Erase();
@@ -47,7 +61,7 @@ class DamageTest : public OnDiskFixture {
   }
 };
 
-TEST_P(DamageTest, InTheMiddleOfTheLogMakesTheNodeFetchNewReplicasAndKeepItsVote) {
+TEST_P(DamageTest, InTheMiddleOfTheLogIsRepairedAndTheNodeKeepsItsVote) {
   StartOnDisk();
   AddToAll(1);
   const VoterId voter = cluster_->node("a").membership().voter();
@@ -74,12 +88,12 @@ TEST_P(DamageTest, InTheLastBlockOfTheLogIsRepairedFromTheOtherReplicas) {
   NewestLogFile("a").back() ^= 4;
   RestartAll();
   AddToAll(2);
-  EXPECT_FALSE(InLog("it erases them"));
+  EXPECT_FALSE(InLog("it keeps what is whole"));
 }
 
 TEST_P(DamageTest, ThatNobodyReadsIsFoundByTheScrubAndFailsNoCall) {
   StartCold();
-  DamageAnImage("a");
+  DamageImage("a");
   const Boot boot = EntryOf("a").boot;
   Traffic traffic;
   DriveMany(traffic, 3);
@@ -89,38 +103,112 @@ TEST_P(DamageTest, ThatNobodyReadsIsFoundByTheScrubAndFailsNoCall) {
   ExpectRebuilt("a", 1);
 }
 
-TEST_P(DamageTest, IsKeptUntilAnotherNodeRunsThatHasTheShards) {
+TEST_P(DamageTest, InEachLogLosesNothing) {
   StartOnDisk();
-  AddToAll(1);
+  for (uint64_t value = 1; value <= 4; ++value) AddToAll(value);
+  cluster_->Run(absl::Seconds(3));
   PowerOffAll();
-  for (const char* name : {"a", "b"}) NewestLogFile(name)[100] ^= 4;
-  const std::string log_of_b = NewestLogFile("b");
-  for (const char* name : {"a", "b"}) cluster_->Restart(name);
-  cluster_->Run(absl::Seconds(30));
-  EXPECT_TRUE(NewestLogFile("b") == log_of_b);
-  EXPECT_THAT(cluster_->node("b").membership().notice(),
-              HasSubstr("Start the nodes that are down"));
-  cluster_->Restart("c");
-  AwaitStable();
-  AddToAll(2);
+  for (size_t quarter = 1; const auto& name : cluster_->names())
+    NewestLogFile(name)[NewestLogFile(name).size() * quarter++ / 4] ^= 4;
+  RestartAll();
+  AddToAll(5);
+  EXPECT_EQ(DamagedReplicas(), 0u);
 }
 
-TEST_P(DamageTest, OfTheLastReplicaIsReportedAndNotErased) {
+TEST_P(DamageTest, InOneShardOfTheLastTwoDisksLosesNothing) {
   StartCold({"a", "b", "c"}, 1);
-  const std::string key = DamageAnImage("a");
-  cluster_->Run(absl::Seconds(30));
-  EXPECT_TRUE(InLog("this node keeps its files"));
-  EXPECT_TRUE(cluster_->has("a"));
-  EXPECT_TRUE(DiskOf("a").record_store().contents().contains(key));
+  FlushRecordStores({"a", "b"});
+  PowerOffAll();
+  DiskOf("c").Erase();
+  DamageImage("a", 3);
+  DamageImage("b", 20);
+  RestartAll();
+  AddToAll(2);
+  ASSERT_TRUE(cluster_->RunUntil([&] {
+    return InLog("all replicas of this node are whole again") && DamagedReplicas() == 0 &&
+           DiskOf("a").record_store().old_stores() + DiskOf("b").record_store().old_stores() == 0;
+  }));
+  AwaitStable();
+  AddToAll(3);
 }
 
-TEST_P(DamageTest, OfASingleNodeStopsItsStartWithAdvice) {
+TEST_P(DamageTest, StopsOnlyItsShardsUntilANodeReturnsThatHasTheRecords) {
+  StartCold();
+  FlushRecordStores({"a", "b"});
+  PowerOffAll();
+  const std::string image = ImagesOf("a").front(), whole = ImagesOf("a").back();
+  for (const char* name : {"a", "b"}) {
+    for (const std::string& key : {image, std::string("i")})
+      DiskOf(name).record_store().Damage(key);
+    cluster_->Restart(name);
+  }
+  EXPECT_EQ(Add(whole.substr(14)), 2u);
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(DamagedReplicas(), 2u);
+  EXPECT_EQ(DiskOf("b").record_store().old_stores(), 1u);
+  // What a replica lacks is on its disk.
+  cluster_->PowerOff("b", SimDiskAfter::kKeep);
+  cluster_->Restart("b");
+  EXPECT_THAT(ErrorOfGrow(image.substr(14), 0), HasSubstr("troupe salvage"));
+  cluster_->Restart("c");
+  EXPECT_EQ(Add(image.substr(14)), 2u);
+  AwaitStable();
+  EXPECT_EQ(DamagedReplicas(), 0u);
+}
+
+TEST_P(DamageTest, OfAVoteOrAnIdentityCostsTheVoterItsIdButNoReplica) {
+  for (const char* record : {"acceptor", "identity"}) {
+    cluster_ = nullptr;
+    StartCold({"a", "b", "c"}, 1);
+    const VoterId voter = cluster_->node("a").membership().voter();
+    PowerOffAll();
+    // Only a has the actors.
+    DiskOf("a").Damage(record);
+    for (const char* name : {"b", "c"}) DiskOf(name).record_store().Lose();
+    RestartAll();
+    AddToAll(2);
+    EXPECT_THAT(cluster_->NewestMap()->voters,
+                ::testing::AllOf(Not(::testing::Contains(voter)),
+                                 ::testing::Contains(cluster_->node("a").membership().voter())));
+  }
+}
+
+TEST_P(DamageTest, OfASmallFileOfASingleNodeLosesNothing) {
+  StartOnDisk({"a"});
+  uint64_t value = 0;
+  for (const char* record : {"acceptor", "identity", "map", "records-seal", "log-end"}) {
+    AddToAll(++value);
+    cluster_->Run(absl::Seconds(3));
+    PowerOffAll();
+    DiskOf("a").Damage(record);
+    RestartAll();
+  }
+  AddToAll(++value);
+}
+
+TEST_P(DamageTest, ASingleNodeDoesNotStartWithoutItsRecords) {
   StartOnDisk({"a"});
   AddToAll(1);
   PowerOffAll();
-  NewestLogFile("a")[100] ^= 4;
-  EXPECT_THAT(std::string(cluster_->TryRestart("a").message()),
-              ::testing::AllOf(HasSubstr("has a wrong checksum"), HasSubstr("restore a backup")));
+  DiskOf("a").record_store().Lose();
+  EXPECT_THAT(std::string(cluster_->TryRestart("a").message()), HasSubstr("Put the folder back"));
+}
+
+TEST_P(DamageTest, TheScrubGoesOnAfterARestart) {
+  StartCold({"a"});
+  for (int i = 0; i < 30; ++i) ASSERT_EQ(ErrorOfGrow(absl::StrCat("c", i), 600'000), "no error");
+  const auto is_scrubbing = [&] {
+    const auto note = DiskOf("a").Contents("scrub");
+    return note && !note->empty();
+  };
+  ASSERT_TRUE(cluster_->RunUntil(is_scrubbing));
+  FlushRecordStores({"a"});
+  PowerOffAll();
+  DamageImage("a", 0);  // The scrub has passed it.
+  RestartAll();
+  EXPECT_TRUE(cluster_->RunUntil([&] { return !is_scrubbing(); }, absl::Seconds(10)));
+  EXPECT_FALSE(InLog("is damaged"));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return InLog("is damaged"); }));
 }
 
 TEST_P(DamageTest, ADirectoryOfAnotherClusterNeverLeadsToTheAdviceToRecover) {

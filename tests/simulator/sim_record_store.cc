@@ -19,8 +19,9 @@ class SimRecordWait;
 // A batch of changes to write. The write continues even if the caller has stopped waiting.
 struct SimRecordWrite {
   Host* host;
-  enum class Kind { kWrite, kFlush, kClear } kind;
+  enum class Kind { kWrite, kFlush, kClear, kRebuild, kRebuildEmpty } kind;
   std::vector<RecordChange> changes = {};
+  std::string gap_prefix = {};
   SimRecordWait* waiting = nullptr;
 };
 
@@ -49,6 +50,16 @@ class SimRecordStore final : public RecordStore {
   }
   kj::Promise<void> Clear(Host& host) override {
     return records_.Write(process_, {&host, SimRecordWrite::Kind::kClear});
+  }
+  kj::Promise<void> Rebuild(Host& host, Keep keep, std::string gap_prefix) override {
+    const auto kind = keep == Keep::kReadable ? SimRecordWrite::Kind::kRebuild
+                                              : SimRecordWrite::Kind::kRebuildEmpty;
+    return records_.Write(process_, {&host, kind, {}, std::move(gap_prefix)});
+  }
+  kj::Promise<void> Release(Host&, OldFiles old_files) override {
+    if (old_files == OldFiles::kLeave) records_.left_stores_ += records_.old_stores_;
+    records_.old_stores_ = 0;
+    return kj::READY_NOW;
   }
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
@@ -219,6 +230,7 @@ void SimRecords::Do(internal::SimRecordWrite& write) {
     ++openings_;
     return Erase();
   }
+  if (write.kind == kRebuild || write.kind == kRebuildEmpty) return Rebuild(write);
   auto& before = unflushed_.emplace_back();
   const auto take_out = [&](auto record) {
     before.emplace_back(record->first, std::move(record->second));
@@ -239,6 +251,29 @@ void SimRecords::Do(internal::SimRecordWrite& write) {
       while (at != contents_.end() && at->first < range.end) at = take_out(at);
     }
   }
+}
+
+// As in a real store, a gap reaches from the last readable record up to the damaged one.
+void SimRecords::Rebuild(const internal::SimRecordWrite& write) {
+  std::map<std::string, std::string, std::less<>> next;
+  std::string gap_begin;
+  if (write.kind == internal::SimRecordWrite::Kind::kRebuildEmpty) {
+    next[write.gap_prefix] = "\xff";
+    contents_.clear();
+  }
+  for (const auto& [key, value] : contents_) {
+    if (damaged_.contains(key)) {
+      next[write.gap_prefix + gap_begin] = key + '\0';
+    } else {
+      next.emplace(key, value);
+      gap_begin = key + '\0';
+    }
+  }
+  Erase();
+  contents_ = std::move(next);
+  damage_ = absl::OkStatus();
+  ++openings_;
+  ++old_stores_;
 }
 
 void SimRecords::Undo() {

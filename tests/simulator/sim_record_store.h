@@ -52,6 +52,9 @@ class SimRecords {
   const std::map<std::string, std::string, std::less<>>& contents() const { return contents_; }
   void EndSnapshots() { ++openings_; }         // As when a real store is opened again.
   size_t scanned() const { return scanned_; }  // How many records all scans have shown.
+  // How many stores Rebuild() has set aside, and how many of these were left to the operator.
+  size_t old_stores() const { return old_stores_ + left_stores_; }
+  size_t left_stores() const { return left_stores_; }
 
  private:
   friend class SimDisk;
@@ -72,6 +75,7 @@ class SimRecords {
   void Begin();
   void Finish();
   void Do(internal::SimRecordWrite& write);
+  void Rebuild(const internal::SimRecordWrite& write);
   void Undo();  // The newest unflushed write.
 
   SimDisk& disk_;
@@ -79,6 +83,7 @@ class SimRecords {
   std::map<std::string, std::string, std::less<>> contents_;
   mutable size_t scanned_ = 0;
   uint64_t openings_ = 0;
+  size_t old_stores_ = 0, left_stores_ = 0;
   // Keys of damaged records. May also have keys of records that were erased later.
   std::set<std::string, std::less<>> damaged_;
 

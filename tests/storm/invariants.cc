@@ -118,12 +118,11 @@ void Invariants::CompareShards(ShardId id, const ClusterState& older, const Clus
 namespace {
 
 // Returns true if, according to the map `newer`, the node has been started again with the disk
-// that has its replica of the shard. A node with a damaged disk has no electable replica at all.
+// that has its replica of the shard. A node that has lost its vote keeps it under a new storage id.
 bool KeepsReplica(ShardId id, const NodeEntry& node, const ClusterState& newer) {
   const NodeEntry* next = newer.FindNode(node.name);
   return next != nullptr && next->boot != node.boot && !node.storage.IsZero() &&
-         next->storage == node.storage && newer.IsDurable(id) &&
-         HasElectableReplica(newer, next->boot);
+         newer.IsDurable(id) && HasElectableReplica(newer, next->boot);
 }
 
 // Returns shard `id` as the map `older` has it, but with its replicas named as in the map `newer`,

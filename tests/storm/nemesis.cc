@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/replication/log_format.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/sim/sim_bugs.h"
@@ -471,15 +472,61 @@ Nemesis::End SetBack(Arena& arena) {
   return {};
 }
 
-// The node keeps its vote, but none of its replicas.
+// Damages the actors on the disk of a node that does not run, so that its next start notices it.
+void DamageFiles(Arena& arena, const std::string& name) {
+  SimDisk& disk = arena.cluster.world().disk(name);
+  arena.set_back.insert(name);
+  const uint64_t kind = arena.random.Below(8);
+  if (kind == 0) return disk.log().Erase();
+  if (kind == 1) return disk.record_store().Lose();
+  // The last block of a log is spared, because damage there looks like a torn write.
+  for (auto& [number, file] : disk.log().files()) {
+    const auto head = DecodeLogFileHead(number, file.bytes);
+    if (!head || kind < 4) continue;
+    size_t last_block = 0;
+    const std::string_view bytes = file.bytes;
+    (void)ReadLogBlocks(head->log, number, bytes, [&](std::string_view body) {
+      last_block = body.begin() - bytes.begin() - kLogBlockHeadBytes;
+      return absl::OkStatus();
+    });
+    for (uint64_t flips = 1 + arena.random.Below(3); flips > 0 && last_block > 0; --flips)
+      file.bytes[arena.random.Below(last_block)] ^= 4;
+  }
+  if (kind >= 6) return;
+  disk.record_store().Damage("i");
+  for (const auto& [key, value] : disk.record_store().contents()) {
+    if (arena.random.Chance(0.05)) disk.record_store().Damage(key);
+  }
+}
+
 Nemesis::End Damage(Arena& arena) {
   const auto name = arena.Victim(SimDiskAfter::kErase);
   if (name.empty() || arena.cluster.options().diskless.contains(name)) return {};
   arena.Kill(name, SimDiskAfter::kKeep);
-  SimDisk& disk = arena.cluster.world().disk(name);
-  arena.random.Chance(0.5) ? disk.log().Erase() : disk.record_store().Damage("i");
-  arena.set_back.insert(name);
+  DamageFiles(arena, name);
   return Restarted(arena, name);
+}
+
+// All nodes lose power, and all but one of each shard's replicas may be damaged.
+Nemesis::End DamageMany(Arena& arena) {
+  auto& cluster = arena.cluster;
+  const auto runs = [&](const std::string& node) {
+    return cluster.has(node) && !cluster.paused(node) && !cluster.leaving(node) &&
+           cluster.world().disk(node).sound();
+  };
+  if (!cluster.stable() || !std::ranges::all_of(cluster.names(), runs) || !arena.MayLoseAll())
+    return {};
+  const Names names = Shuffled(arena);
+  size_t replicas = names.size();
+  for (const ShardEntry& shard : arena.Map()->shards)
+    replicas = std::min(replicas, shard.isr.size());
+  for (const auto& name : names) arena.PowerOff(name, SimDiskAfter::kKeep);
+  for (size_t i = 0; i + 1 < replicas; ++i) DamageFiles(arena, names[i]);
+  for (const auto& name : Shuffled(arena)) {
+    cluster.Run(arena.Within(arena.random.Chance(0.5) ? kQuick : absl::Seconds(2)));
+    arena.Start(name);
+  }
+  return {};
 }
 
 Nemesis::End DisksLow(Arena& arena) {
@@ -702,6 +749,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"stop", "a node is told to end, and comes back", StopAndReturn},
       {"disk-low", "the disk of one node, or of all, is nearly full", DisksLow},
       {"damage", "a node comes back with a damaged log or record store", Damage},
+      {"damage-many", "all nodes lose power, and several come back with damaged files", DamageMany},
   };
   return all;
 }

@@ -64,8 +64,9 @@ void ReplicaInvariants::FindReplicas() {
 }
 
 // Returns true if a fault may have taken acknowledged batches from this replica. Such a replica
-// cannot serve before it has been compared with another replica (P3.27).
+// cannot serve before it has been compared with another replica (P3.27), or repaired (P3.31).
 bool ReplicaInvariants::MayBeSetBack(const std::string& node, const ShardReplica& replica) {
+  if (replica.state().damaged()) return true;
   return replica.unchecked() && cluster_.world().disk(node).was_set_back();
 }
 

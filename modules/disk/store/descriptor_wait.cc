@@ -17,6 +17,30 @@ namespace {
 constexpr std::chrono::seconds kDescriptorWaitMax{10};
 constexpr std::chrono::milliseconds kDescriptorLook{20};
 
+// RocksDB takes an exceeded quota for a failed disk, after which it never writes again. So it is
+// told that the disk is full.
+rocksdb::IOStatus WithQuotaAsFull(rocksdb::IOStatus status) {
+  if (status.ok() || status.ToString().find(ErrnoText(EDQUOT)) == std::string::npos) return status;
+  rocksdb::IOStatus full = rocksdb::IOStatus::NoSpace(status.ToString());
+  full.SetRetryable(true);
+  return full;
+}
+
+class FileWithQuota final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    return WithQuotaAsFull(target()->Append(data, options, debug));
+  }
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           const rocksdb::DataVerificationInfo& /*checksum*/,
+                           rocksdb::IODebugContext* debug) override {
+    return Append(data, options, debug);
+  }
+};
+
 // Has all the functions by which an open or opening database takes a descriptor.
 class WaitingFileSystem final : public rocksdb::FileSystemWrapper {
  public:
@@ -36,7 +60,10 @@ class WaitingFileSystem final : public rocksdb::FileSystemWrapper {
   }
   Status NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                          std::unique_ptr<rocksdb::FSWritableFile>* out, Debug* debug) override {
-    return Waiting([&] { return target()->NewWritableFile(name, options, out, debug); });
+    const Status made =
+        Waiting([&] { return target()->NewWritableFile(name, options, out, debug); });
+    if (made.ok()) *out = std::make_unique<FileWithQuota>(std::move(*out));
+    return WithQuotaAsFull(made);
   }
   Status NewDirectory(const std::string& name, const rocksdb::IOOptions& options,
                       std::unique_ptr<rocksdb::FSDirectory>* out, Debug* debug) override {

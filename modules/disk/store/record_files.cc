@@ -8,9 +8,9 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
-#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -20,22 +20,20 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <type_traits>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "troupe/disk/store/descriptor_wait.h"
 #include "troupe/disk/store/free_space.h"
+#include "troupe/disk/store/record_rescue.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
 namespace {
-
-// What rocksdb::DB::Open() fills. Either way, the caller owns the database.
-using OpenedDb =
-    std::conditional_t<ROCKSDB_MAJOR >= 10, std::unique_ptr<rocksdb::DB>, rocksdb::DB*>;
 
 // This file names the format of the store. RocksDB ignores the file. The number in kFormat changes
 // when older programs can no longer read the store.
@@ -106,12 +104,6 @@ rocksdb::Options MakeOptions(uint64_t memory_bytes, absl::Duration file_age) {
 rocksdb::Slice ToSlice(std::string_view text) { return {text.data(), text.size()}; }
 std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
-// Missing or mismatched files count as damage, because nobody but RocksDB changes the files.
-bool IsDamage(const rocksdb::Status& status) {
-  return status.IsCorruption() || status.IsPathNotFound() || status.IsNotFound() ||
-         status.IsInvalidArgument();
-}
-
 absl::Status NoRoom(const std::string& path, const std::string& reason) {
   return absl::ResourceExhaustedError(absl::StrCat("the disk of ", path, " is full: ", reason));
 }
@@ -124,8 +116,8 @@ absl::Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return absl::OkStatus();
   // RocksDB is busy while it tries to recover from a full disk by itself.
   if (status.IsNoSpace() || status.IsBusy()) return NoRoom(path, status.ToString());
-  if (IsDamage(status)) return StoreIsDamaged(path, status.ToString());
-  if (status.IsNotSupported()) {
+  if (IsRocksDamage(status)) return StoreIsDamaged(path, status.ToString());
+  if (status.IsNotSupported() || status.IsInvalidArgument()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the record store ", path, " is of a format that this RocksDB does not know: ",
                      status.ToString(), "; start the program that wrote it"));
@@ -133,6 +125,10 @@ absl::Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   return absl::UnavailableError(absl::StrCat("the record store ", path,
                                              " cannot be used: ", status.ToString(),
                                              "; repair the disk and start this node again"));
+}
+
+absl::Status ToStatusOfRead(const rocksdb::Status& status, const std::string& path) {
+  return IsUnreadable(status) ? StoreIsDamaged(path, status.ToString()) : ToStatus(status, path);
 }
 
 absl::Status SystemError(const std::string& path, const std::string& doing, int error) {
@@ -167,6 +163,26 @@ int RemoveTree(const std::string& directory) {
     return (errno = error.value()) == 0;
   });
   return error.value();
+}
+
+// Moves the folder `from`, if it exists, into `parent`, under a number. Returns 0 or an errno.
+int MoveInto(const std::string& from, const std::string& parent) {
+  if (::access(from.c_str(), F_OK) != 0) return errno == ENOENT ? 0 : errno;
+  if (::mkdir(parent.c_str(), 0700) != 0 && errno != EEXIST) return errno;
+  std::string to;
+  for (int number = 1; ::access((to = absl::StrCat(parent, "/", number)).c_str(), F_OK) == 0;)
+    ++number;
+  return ::rename(from.c_str(), to.c_str()) == 0 ? SyncDirectory(parent) : errno;
+}
+
+uint64_t BytesOfFolder(const std::string& directory) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (const auto& file : std::filesystem::directory_iterator(directory, error)) {
+    const uint64_t size = file.file_size(error);
+    if (!error) bytes += size;
+  }
+  return bytes;
 }
 
 rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
@@ -279,6 +295,72 @@ absl::Status RecordFiles::Clear() {
   return absl::OkStatus();
 }
 
+// A damaged block stays in its table, where it would stop each compaction. So the store is copied.
+absl::Status RecordFiles::Rebuild(RecordStore::Keep keep, const std::string& gap_prefix) {
+  Close();
+  std::unique_lock use(use_);
+  if (const auto exists = Exists(); !exists.ok()) return exists.status();
+  const std::string parent = std::filesystem::path(path_).parent_path().string();
+  if (keep == RecordStore::Keep::kReadable &&
+      FreeSpaceOf(parent).usable_bytes < BytesOfFolder(path_))
+    return NoRoom(path_, "there is no room for a copy of the store");
+  const std::string unfinished = absl::StrCat(path_, ".copy"), next = absl::StrCat(path_, ".new");
+  RemoveTree(unfinished);
+  RemoveTree(next);
+  RecordFiles copy(unfinished, memory_bytes_, file_age_);
+  absl::Status copied = CopyTo(copy, keep, gap_prefix);
+  if (copied.ok()) copied = copy.Flush();
+  copy.Close();
+  if (!copied.ok()) {
+    RemoveTree(unfinished);
+    return copied;
+  }
+  // After a crash, Exists() does the last of these steps.
+  int failed = ::rename(unfinished.c_str(), next.c_str()) == 0 ? SyncDirectory(parent) : errno;
+  if (failed == 0) failed = MoveInto(path_, absl::StrCat(path_, ".damaged"));
+  if (failed != 0) return SystemError(path_, "replace", failed);
+  if (const auto exists = Exists(); !exists.ok()) return exists.status();
+  use.unlock();
+  Close();  // A late scan may have opened the old files again.
+  std::lock_guard lock(mutex_);
+  damage_ = absl::OkStatus();
+  return absl::OkStatus();
+}
+
+absl::Status RecordFiles::CopyTo(RecordFiles& copy, RecordStore::Keep keep,
+                                 const std::string& gap_prefix) const {
+  constexpr size_t kCopiedAtOnceBytes = 1 << 20;
+  std::vector<RecordChange> changes;
+  size_t bytes = 0;
+  absl::Status written;
+  const auto put = [&](std::string_view key, std::string_view value) {
+    changes.emplace_back(PutRecord{std::string(key), std::string(value)});
+    if ((bytes += key.size() + value.size()) >= kCopiedAtOnceBytes) {
+      written = copy.Write(std::exchange(changes, {}));
+      bytes = 0;
+    }
+    if (scans_end_)
+      written = absl::CancelledError(absl::StrCat("the record store ", path_, " is closed"));
+    return written.ok();
+  };
+  std::vector<EraseRecords> gaps{{"", kEndOfKeys}};
+  if (keep == RecordStore::Keep::kReadable) {
+    const auto rescued = RescueRecords(MakeOptions(memory_bytes_, file_age_), path_, put, gaps);
+    if (!rescued.ok()) return ToStatus(rescued, path_);
+  }
+  if (!written.ok()) return written;
+  for (const EraseRecords& gap : gaps)
+    changes.emplace_back(PutRecord{gap_prefix + gap.begin, gap.end});
+  return copy.Write(changes);
+}
+
+// If this fails, the old files only take room.
+void RecordFiles::Release(RecordStore::OldFiles old_files) {
+  const std::string aside = absl::StrCat(path_, ".damaged");
+  old_files == RecordStore::OldFiles::kDelete ? RemoveTree(aside)
+                                              : MoveInto(aside, absl::StrCat(path_, ".salvaged"));
+}
+
 // RocksDB looks for old files only when its set of files changes, and flushes only if it has data.
 void RecordFiles::Age() {
   std::shared_lock use(use_);
@@ -354,7 +436,7 @@ absl::Status RecordFiles::Scan(
     std::string value;  // Only a search for one key can use the Bloom filters.
     const rocksdb::Status found = (*db)->Get(options, ToSlice(begin), &value);
     if (found.ok()) show(begin, value);
-    return found.IsNotFound() ? absl::OkStatus() : Noted(ToStatus(found, path_));
+    return found.IsNotFound() ? absl::OkStatus() : Noted(ToStatusOfRead(found, path_));
   }
   const rocksdb::Slice bound = ToSlice(end);
   options.iterate_upper_bound = &bound;
@@ -366,7 +448,7 @@ absl::Status RecordFiles::Scan(
     if (records->value().size() >= bytes_max) break;
     bytes_max -= records->value().size();
   }
-  return Noted(ToStatus(records->status(), path_));
+  return Noted(ToStatusOfRead(records->status(), path_));
 }
 
 absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
@@ -379,6 +461,9 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
     if (auto made = Make(); !made.ok()) return made;
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
+  // RocksDB would only say that an argument is invalid.
+  if (::access(absl::StrCat(path_, "/CURRENT").c_str(), F_OK) != 0 && errno == ENOENT)
+    return StoreIsDamaged(path_, "its file CURRENT is missing");
   OpenedDb db = nullptr;
   const rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
   auto opened = rocksdb::DB::Open(options, path_, &db);
@@ -394,8 +479,13 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
 absl::StatusOr<bool> RecordFiles::Exists() const {
   struct stat info = {};
   if (::stat(path_.c_str(), &info) == 0) return true;
-  if (errno == ENOENT) return false;
-  return SystemError(path_, "look", errno);
+  if (errno != ENOENT) return SystemError(path_, "look", errno);
+  const std::string rebuilt = absl::StrCat(path_, ".new");
+  if (::stat(rebuilt.c_str(), &info) != 0) return false;
+  const std::string parent = std::filesystem::path(path_).parent_path().string();
+  const int failed = ::rename(rebuilt.c_str(), path_.c_str()) == 0 ? SyncDirectory(parent) : errno;
+  if (failed != 0) return SystemError(path_, "replace", failed);
+  return true;
 }
 
 // Creates the store under a temporary name, and renames it when it is complete. So if a store with
@@ -429,7 +519,10 @@ absl::Status RecordFiles::CheckFormat() const {
   std::string format;
   std::getline(file, format);
   if (format == kFormat) return absl::OkStatus();
-  if (format.empty()) return StoreIsDamaged(path_, "its file FORMAT is missing");
+  absl::string_view number = format;
+  if (uint32_t other = 0;
+      !absl::ConsumePrefix(&number, "troupe records ") || !absl::SimpleAtoi(number, &other))
+    return StoreIsDamaged(path_, "its file FORMAT is missing or garbled");
   return absl::FailedPreconditionError(
       absl::StrCat("the record store ", path_, " is of the format \"", format.substr(0, 64),
                    "\", but this program knows only \"", kFormat,

@@ -47,6 +47,10 @@ class RecordFiles {
   absl::Status Write(std::span<const RecordChange> changes);
   absl::Status Flush();
   absl::Status Clear();  // Removes the store.
+  // RecordStore explains these two. The old files go to the folder `path` + ".damaged", and those
+  // that are left to the operator to `path` + ".salvaged".
+  absl::Status Rebuild(RecordStore::Keep keep, const std::string& gap_prefix);
+  void Release(RecordStore::OldFiles old_files);
   absl::Status damage() const;
   // See RecordStore::Scan(). Returns Cancelled after EndScans(). If the store does not exist yet,
   // Scan() finds no records and does not create the store.
@@ -80,6 +84,8 @@ class RecordFiles {
   absl::StatusOr<rocksdb::DB*> Open(IfMissing if_missing);
   absl::StatusOr<bool> Exists() const;
   absl::Status Make() const;
+  absl::Status CopyTo(RecordFiles& copy, RecordStore::Keep keep,
+                      const std::string& gap_prefix) const;
   absl::Status CheckFormat() const;
 
   const std::string path_;

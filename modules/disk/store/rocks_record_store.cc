@@ -35,7 +35,7 @@ class RocksSnapshot final : public RecordReader {
 
 struct RocksRecordStore::Job {
   Kind kind;
-  std::vector<RecordChange> changes;
+  std::function<absl::Status(RecordFiles&)> work;
   Host* host;
   Waiter* waiter = nullptr;  // Used only on the Host's loop. Null when nobody waits for the result.
 };
@@ -78,13 +78,30 @@ void RocksRecordStore::Close() {
 }
 
 kj::Promise<void> RocksRecordStore::Write(Host& host, std::vector<RecordChange> changes) {
-  return Add(host, Kind::kWrite, std::move(changes));
+  return Add(host, Kind::kChange,
+             [changes = std::move(changes)](RecordFiles& files) { return files.Write(changes); });
 }
-kj::Promise<void> RocksRecordStore::Flush(Host& host) { return Add(host, Kind::kFlush); }
-kj::Promise<void> RocksRecordStore::Clear(Host& host) { return Add(host, Kind::kClear); }
+kj::Promise<void> RocksRecordStore::Flush(Host& host) {
+  return Add(host, Kind::kChange, &RecordFiles::Flush);
+}
+kj::Promise<void> RocksRecordStore::Clear(Host& host) {
+  return Add(host, Kind::kReplace, &RecordFiles::Clear);
+}
+kj::Promise<void> RocksRecordStore::Rebuild(Host& host, Keep keep, std::string gap_prefix) {
+  return Add(host, Kind::kReplace, [keep, prefix = std::move(gap_prefix)](RecordFiles& files) {
+    return files.Rebuild(keep, prefix);
+  });
+}
+kj::Promise<void> RocksRecordStore::Release(Host& host, OldFiles old_files) {
+  return Add(host, Kind::kChange, [old_files](RecordFiles& files) {
+    files.Release(old_files);
+    return absl::OkStatus();
+  });
+}
 
-kj::Promise<void> RocksRecordStore::Add(Host& host, Kind kind, std::vector<RecordChange> changes) {
-  auto job = std::make_shared<Job>(Job{kind, std::move(changes), &host});
+kj::Promise<void> RocksRecordStore::Add(Host& host, Kind kind,
+                                        std::function<absl::Status(RecordFiles&)> work) {
+  auto job = std::make_shared<Job>(Job{kind, std::move(work), &host});
   auto promise = kj::newAdaptedPromise<void, Waiter>(job);
   std::lock_guard lock(mutex_);
   if (ended_) return KJ_EXCEPTION(FAILED, "the record store is closed");
@@ -111,24 +128,19 @@ uint64_t RocksRecordStore::room_bytes() const { return files_->room_bytes(); }
 void RocksRecordStore::Run() {
   SetThreadName("records");
   while (const std::shared_ptr<Job> job = TakeJob()) {
-    if (failed_.ok() || job->kind == Kind::kClear) {
+    if (failed_.ok() || job->kind == Kind::kReplace) {
       // While the disk is full, the same job is tried again, before any later one.
-      while (absl::IsResourceExhausted(failed_ = Do(*job))) {
+      while (absl::IsResourceExhausted(failed_ = job->work(*files_))) {
         room_ = DiskRoom::kFull;
         if (!WaitForRoom()) break;
       }
     }
-    job->changes = {};
+    job->work = nullptr;
     // PostControl() fails if the Host's loop has stopped. Then nobody waits for the result.
     job->host->PostControl([job, status = failed_] {
       if (job->waiter != nullptr) job->waiter->Done(status);
     });
   }
-}
-
-absl::Status RocksRecordStore::Do(const Job& job) {
-  if (job.kind == Kind::kWrite) return files_->Write(job.changes);
-  return job.kind == Kind::kFlush ? files_->Flush() : files_->Clear();
 }
 
 // Waits for the next job. Returns null when the store is being closed. Measures the room even if

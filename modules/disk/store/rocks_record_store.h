@@ -42,6 +42,8 @@ class RocksRecordStore final : public RecordStore {
   kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) override;
   kj::Promise<void> Flush(Host& host) override;
   kj::Promise<void> Clear(Host& host) override;
+  kj::Promise<void> Rebuild(Host& host, Keep keep, std::string gap_prefix) override;
+  kj::Promise<void> Release(Host& host, OldFiles old_files) override;
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max = SIZE_MAX) override;
@@ -53,11 +55,11 @@ class RocksRecordStore final : public RecordStore {
  private:
   struct Job;
   class Waiter;
-  enum class Kind : uint8_t { kWrite, kFlush, kClear };
-  kj::Promise<void> Add(Host& host, Kind kind, std::vector<RecordChange> changes = {});
+  // After a write has failed, only one that replaces the store is tried.
+  enum class Kind : uint8_t { kChange, kReplace };
+  kj::Promise<void> Add(Host& host, Kind kind, std::function<absl::Status(RecordFiles&)> work);
   void Run();
   std::shared_ptr<Job> TakeJob();
-  absl::Status Do(const Job& job);
   // Waits until it is time to check for free space again. Returns false when the store is being
   // closed.
   bool WaitForRoom();

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <map>
 
 #include <algorithm>
 #include <csignal>
@@ -145,6 +146,41 @@ TEST_F(RecordFilesTest, DamageInATableIsDataLossUntilTheStoreIsCleared) {
   EXPECT_TRUE(store().damage().ok());
   Await(Put("k", "v"));
   EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
+}
+
+TEST_F(RecordFilesTest, ARebuildLosesOnlyTheDamagedBlocksAndKeepsTheOldFiles) {
+  for (int i = 100; i < 200; ++i) Await(Put(absl::StrCat("k", i), std::string(5000, 'x')));
+  Await(Flush());
+  Close();
+  for (const size_t at : {100'000, 300'000}) FlipByte(FileOf(".sst"), at);
+  Reopen();
+  ASSERT_EQ(ScanError().code(), absl::StatusCode::kDataLoss);
+  Await(store().Rebuild(machine_->control(), RecordStore::Keep::kReadable, "gap"));
+  EXPECT_TRUE(store().damage().ok());
+  const Records list = Scan();
+  const std::map<std::string, std::string> found(list.begin(), list.end());
+  int in_gaps = 0;
+  for (int i = 100; i < 200; ++i) {
+    const std::string key = absl::StrCat("k", i);
+    const bool in_gap = std::ranges::any_of(found, [&](const auto& gap) {
+      return gap.first.starts_with("gap") && gap.first.substr(3) <= key && key < gap.second;
+    });
+    EXPECT_NE(found.contains(key), in_gap) << key;
+    in_gaps += in_gap;
+  }
+  EXPECT_EQ(in_gaps, 2);
+  EXPECT_TRUE(std::filesystem::exists(records() + ".damaged/1/CURRENT"));
+  Await(store().Release(machine_->control(), RecordStore::OldFiles::kDelete));
+  EXPECT_FALSE(std::filesystem::exists(records() + ".damaged"));
+}
+
+TEST_F(RecordFilesTest, ARebuildWithoutTheManifestKeepsAllRecordsButDoubtsThem) {
+  Await(Put("k", "v"));
+  Close();
+  std::filesystem::remove(records() + "/CURRENT");
+  Reopen();
+  Await(store().Rebuild(machine_->control(), RecordStore::Keep::kReadable, "gap"));
+  EXPECT_EQ(Scan(), (Records{{"gap", "\xff"}, {"k", "v"}}));
 }
 
 TEST_F(RecordFilesTest, AMissingFileIsDataLossAndNotAnEmptyStore) {

@@ -67,6 +67,11 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   switch (request.which()) {
     case wire::ExportRequest::PREPARE:
       if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));
+      if (shard.replica().store().Has(RowOfLosses())) {
+        return call->Finish(Failed(absl::StrCat(
+            "shard ", shard.replica().shard(),
+            " has records that are damaged on all replicas: run `troupe salvage` first")));
+      }
       out.setNode(self_.introduction.boot);
       out.setWorker(static_cast<uint32_t>(self_.options.index));
       return shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));

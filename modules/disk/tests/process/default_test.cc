@@ -72,7 +72,7 @@ TEST_F(DefaultProcessTest, ANodeWithAFlippedBitInItsLogFetchesNewReplicas) {
   const int byte = log.seekg(1000).get();
   ASSERT_TRUE(log.seekp(1000).put(static_cast<char>(byte ^ 1)).flush());
   nodes_->Start(0);
-  AwaitLogOf(0, "it erases them, and fetches new replicas");
+  AwaitLogOf(0, "it keeps what is whole");
   nodes_->Kill(1, SIGKILL);
   for (int i = 0; i < 50; ++i) EXPECT_EQ(Greet("k" + std::to_string(i)), 2u);
   StartAgain(1);
