@@ -26,7 +26,7 @@ troupe_schema(whole_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
 target_include_directories(whole_bank_test
   PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
 troupe_test(whole_endings_test SOURCES endings/slips_test.cc endings/table_test.cc
-  DEPENDS troupe::sim troupe::all)
+  DEPENDS troupe::sim ops_test_helpers)
 troupe_schema(whole_endings_test endings/endings.capnp)
 troupe_test(whole_versions_test SOURCES endings/versions_test.cc DEPENDS troupe::sim troupe::all)
 troupe_schema(whole_versions_test endings/versions.capnp)
@@ -82,5 +82,5 @@ target_include_directories(make_corpus PRIVATE ${PROJECT_SOURCE_DIR}/tests/fuzz)
 
 # A service's whole life, by seed (docs/simulation.md).
 file(GLOB sources CONFIGURE_DEPENDS life/*.cc)
-troupe_test(whole_life_test SOURCES ${sources} DEPENDS troupe::sim troupe::all TIMEOUT 600)
+troupe_test(whole_life_test SOURCES ${sources} DEPENDS troupe::sim ops_test_helpers TIMEOUT 600)
 troupe_schema(whole_life_test life/life.capnp)

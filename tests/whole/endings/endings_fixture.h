@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "endings.troupe.h"
+#include "exported_actors.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/queries/repairs.h"
@@ -95,11 +96,19 @@ class EndingsFixture : public ::testing::Test {
     registry_.Host<TillActor>([this] { return std::make_unique<TillActor>(script_); });
     registry_.Host<ScalesActor>();
     registry_.Host<Topic>();
-    cluster_ =
-        std::make_unique<sim::Cluster>(sim::ClusterOptions{.config = {.shards = 8}}, registry_);
-    client_ = &cluster_->AddClient("client");
-    operator_ = &cluster_->AddClient("operator");
-    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    StartCluster(1);
+  }
+  // Replaces the cluster by a held one with its backup. All open calls of the test fail.
+  void RestoreIntoANewCluster() {
+    ExportedActors backup;
+    backup.TakeFrom(*cluster_, *operator_);
+    calls_.clear();
+    for (const auto& answer : answers_) {
+      if (!std::exchange(answer->has_come, true)) answer->error.emplace("the cluster is gone");
+    }
+    cluster_ = nullptr;
+    StartCluster(2);
+    EXPECT_THAT(backup.Restore(*cluster_, *operator_).refused, ::testing::IsEmpty());
   }
 
   Hand::Ref TheHand() { return client_->Get<Hand>("hand"); }
@@ -168,6 +177,14 @@ class EndingsFixture : public ::testing::Test {
   Client* operator_ = nullptr;  // Its calls do not wait behind those of `client_`.
 
  private:
+  void StartCluster(uint64_t seed) {
+    cluster_ = std::make_unique<sim::Cluster>(
+        sim::ClusterOptions{.seed = seed, .config = {.shards = 8}}, registry_);
+    client_ = &cluster_->AddClient("client");
+    operator_ = &cluster_->AddClient("operator");
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+
   std::vector<std::unique_ptr<Answer>> answers_;
   std::vector<kj::Promise<void>> calls_;
 };

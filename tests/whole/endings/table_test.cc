@@ -30,14 +30,22 @@ enum class Trouble : uint8_t {
   kErasure,
   kExpiry,
   kLossOfNode,
+  kRestore,  // A backup goes on in a new cluster, as the service.
+  kCopy,
 };
 constexpr const char* kWorks[] = {"Call",     "OneWayCall", "Read",        "Transaction",
                                   "Reminder", "Notice",     "TopicMessage"};
-constexpr const char* kTroubles[] = {"UnawaitedError", "UnawaitedErrorAfterEffect",
-                                     "DeclaredError",  "Bug",
-                                     "Cancellation",   "Termination",
-                                     "Erasure",        "Expiry",
-                                     "LossOfNode"};
+constexpr const char* kTroubles[] = {"UnawaitedError",
+                                     "UnawaitedErrorAfterEffect",
+                                     "DeclaredError",
+                                     "Bug",
+                                     "Cancellation",
+                                     "Termination",
+                                     "Erasure",
+                                     "Expiry",
+                                     "LossOfNode",
+                                     "Restore",
+                                     "Copy"};
 
 // What is left of the work. Nothing is left only if somebody has ended it on purpose.
 using Ending = std::set<std::string>;
@@ -74,6 +82,9 @@ Ending ByTheRules(Work work, Trouble trouble) {
     case Trouble::kErasure:  // It waits for the end of a transaction.
       if (work == Work::kTransaction) return {kDone};
       return HasCaller(work) ? Ending{kHeard} : Ending{};
+    case Trouble::kRestore:  // A backup has no call that has had no effect yet.
+    case Trouble::kCopy:
+      return HasCaller(work) ? Ending{kHeard} : Ending{kDone};
     case Trouble::kExpiry:
     case Trouble::kLossOfNode:
       break;
@@ -114,7 +125,15 @@ class EndingsTable : public EndingsFixture,
     return Transact(*client_, body, {.limit = absl::Seconds(20), .deadline = patience});
   }
 
+  void RestoreAndRelease() {
+    RestoreIntoANewCluster();
+    cluster_->Run(absl::Seconds(20));
+    EXPECT_EQ(CentsOf("done"), 0) << "a held cluster has worked";
+    ClusterHold hold(*operator_);
+    cluster_->Await(trouble_ == Trouble::kCopy ? hold.ReleaseAsCopy({}) : hold.ReleaseAsService());
+  }
   void Befall() {
+    if (trouble_ >= Trouble::kRestore) RestoreAndRelease();
     if (trouble_ == Trouble::kLossOfNode) KillNodeOf(TheHand());
     if (trouble_ == Trouble::kErasure)
       cluster_->Await(ActorQueries(*operator_).Erase<Hand>("hand"));

@@ -30,6 +30,14 @@ void Customers::BeginPayment() {
   tasks_.add(kj::mv(paying).AsPromise().then([&entry] { entry.is_open = false; }));
 }
 
+void Customers::ComeBack() {
+  for (auto& [name, entry] : ledger_) {
+    if (!std::exchange(entry.is_open, false)) continue;
+    if (!entry.awaits_approval) entry.claim = Claim::kEither;
+    if (IsOrder(entry.payment.way)) tasks_.add(Approve(entry).AsPromise());
+  }
+}
+
 void Customers::taskFailed(kj::Exception&& error) { ADD_FAILURE() << Words(error); }
 
 Task<void> Customers::Pay(Entry& entry) {
@@ -62,7 +70,14 @@ Task<void> Customers::Buy(Entry& entry) {
   co_await Linger();
   if (fate < 2) co_await Interfere(entry);
   while (fate >= 8 && approvals == approvals_) co_await client_.Sleep(absl::Seconds(1));
+  co_await Approve(entry);
+  if (fate < 2 || fate >= 6) co_return;
+  co_await Linger();
+  co_await Interfere(entry);
+}
 
+Task<void> Customers::Approve(Entry& entry) {
+  const std::string& name = entry.payment.name;
   entry.awaits_approval = false;
   auto approved = Insist(entry, "approve", [&](CallOptions options) {
     return client_.Get<Order>(name, std::move(options))
@@ -70,9 +85,6 @@ Task<void> Customers::Buy(Entry& entry) {
         ->Approve(name);
   });
   co_await approved;
-  if (fate < 2 || fate >= 6) co_return;
-  co_await Linger();
-  co_await Interfere(entry);
 }
 
 // The operator ends an order. If that has worked before its approval, it must end as unpaid.

@@ -22,11 +22,15 @@ class Customers final : private kj::TaskSet::ErrorHandler {
   void BeginPayment();
   // Some orders are approved only at the next call of this function.
   void ApproveAll() { ++approvals_; }
+  // Approves the orders whose customers have waited in a cluster that is gone. The other customers
+  // who have waited there never get an answer.
+  void ComeBack();
 
  private:
   void taskFailed(kj::Exception&& error) override;
   Task<void> Pay(Entry& entry);
   Task<void> Buy(Entry& entry);
+  Task<void> Approve(Entry& entry);
   Task<void> Interfere(Entry& entry);
   Task<void> Erase(Entry& entry);
   // Returns the final error of `call`, if it has one. `call` gets the options of each attempt.

@@ -4,9 +4,12 @@
 #include <gtest/gtest.h>
 
 #include <iostream>
+#include <set>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "customers.h"
+#include "exported_actors.h"
 #include "operator.h"
 #include "seeds.h"
 #include "service.h"
@@ -33,28 +36,30 @@ const Registry& WithService(Registry& registry, Outside& outside,
   return registry;
 }
 
+// What outlives a cluster.
+struct Books {
+  explicit Books(uint64_t seed) : outside(Random(seed).Fork("outside")) {}
+  Outside outside;
+  Ledger ledger;
+};
+
+// One cluster of the service. Its public functions return what has gone wrong, or an empty text.
 class Life {
  public:
-  explicit Life(uint64_t seed)
+  Life(uint64_t seed, Books& books)
       : random_(seed),
+        outside_(books.outside),
+        ledger_(books.ledger),
         cluster_({.seed = seed, .config = {.shards = 6}, .on_disk = true},
                  WithService(registry_, outside_)) {
     WithService(second_release_, outside_, Release::kSecond);
   }
 
-  // Returns what has gone wrong, or an empty text.
   std::string Live() {
-    for (uint64_t number = 0; number < kAccounts; ++number)
-      cluster_.Await(client_.Get<Account>(AccountKey(number)).Open());
+    OpenAccounts();
     for (int season = 0; season < kSeasons; ++season) {
-      Trade();
-      cluster_.Run(kUnwatched);
-      if (!cluster_.AwaitStable()) return "the cluster does not heal:\n" + cluster_.Describe();
-      std::string wrong = Audit(Phase::kTroubled);
-      if (!wrong.empty()) return wrong;
-      outside_.EndTroubles();
-      customers_.ApproveAll();
-      wrong = Audit(Phase::kRepairing);
+      std::string wrong = SufferASeason();
+      if (wrong.empty()) wrong = Recover();
       if (!wrong.empty()) return wrong;
     }
     for (uint64_t number = 0; number < kAccounts; ++number) {
@@ -65,8 +70,85 @@ class Life {
     return "";
   }
 
+  // The backup has dead letters, stuck workflows, failing work and orders that wait.
+  std::string LiveUntil(ExportedActors& backup) {
+    OpenAccounts();
+    std::string wrong = SufferASeason();
+    if (wrong.empty()) backup.TakeFrom(cluster_, client_);
+    return wrong;
+  }
+
+  std::string GoOnFrom(const ExportedActors& backup) {
+    if (std::string wrong = Restore(backup); !wrong.empty()) return wrong;
+    cluster_.Await(ClusterHold(client_).ReleaseAsService());
+    customers_.ComeBack();
+    return Recover();
+  }
+
+  // The copy may reach the provider, and its operator retries all that can be retried.
+  std::string RehearseWith(const ExportedActors& backup) {
+    const std::set<std::string> old_keys(outside_.fetched().begin(), outside_.fetched().end());
+    outside_.fetched().clear();
+    if (std::string wrong = Restore(backup); !wrong.empty()) return wrong;
+    cluster_.Await(ClusterHold(client_).ReleaseAsCopy({"provider.example"}));
+    customers_.ComeBack();
+    for (int round = 0; round < 6; ++round) {
+      operator_.BeginHastyRepair();
+      cluster_.Run(absl::Seconds(10));
+    }
+    for (const std::string& key : outside_.fetched()) {
+      if (old_keys.contains(key)) return "a copy has sent the request " + key + " again";
+    }
+    return "";
+  }
+
  private:
   enum class Phase : uint8_t { kTroubled, kRepairing };
+
+  void OpenAccounts() {
+    for (uint64_t number = 0; number < kAccounts; ++number)
+      cluster_.Await(client_.Get<Account>(AccountKey(number)).Open());
+  }
+  std::string SufferASeason() {
+    Trade();
+    cluster_.Run(kUnwatched);
+    if (!cluster_.AwaitStable()) return "the cluster does not heal:\n" + cluster_.Describe();
+    return Audit(Phase::kTroubled);
+  }
+  std::string Recover() {
+    outside_.EndTroubles();
+    customers_.ApproveAll();
+    return Audit(Phase::kRepairing);
+  }
+
+  // The troubles are over, so all failing work would succeed if the held cluster tried it.
+  std::string Restore(const ExportedActors& backup) {
+    outside_.EndTroubles();
+    const auto paid_out = outside_.paid_out();
+    const size_t fetched = outside_.fetched().size();
+    // A backup with the newer schema does not fit the older program.
+    for (const std::string& node : cluster_.names()) {
+      cluster_.Kill(node, SimDiskAfter::kKeep);
+      cluster_.SetProgram(node, second_release_);
+      cluster_.Restart(node);
+      if (!cluster_.AwaitStable()) return "the update has failed:\n" + cluster_.Describe();
+    }
+    const auto refused = backup.Restore(cluster_, client_).refused;
+    if (!refused.empty()) return "the restore has refused: " + refused.begin()->second;
+    const size_t bookings = CountBookings();
+    Strike();
+    cluster_.Run(kUnwatched);
+    if (!cluster_.AwaitStable()) return "the held cluster does not heal:\n" + cluster_.Describe();
+    const bool is_still = CountBookings() == bookings && outside_.paid_out() == paid_out &&
+                          outside_.fetched().size() == fetched;
+    return is_still ? "" : "a held cluster has moved money";
+  }
+  size_t CountBookings() {
+    size_t count = 0;
+    for (uint64_t number = 0; number < kAccounts; ++number)
+      count += cluster_.Await(client_.Get<Account>(AccountKey(number)).Show()).size();
+    return count;
+  }
 
   // The troubles that it chooses last stay.
   void Trade() {
@@ -133,8 +215,8 @@ class Life {
   }
 
   Random random_;
-  Outside outside_{random_.Fork("outside")};
-  Ledger ledger_;
+  Outside& outside_;
+  Ledger& ledger_;
   Registry registry_, second_release_;
   sim::Cluster cluster_;
   Client& client_ = cluster_.AddClient("customers");
@@ -145,15 +227,31 @@ class Life {
   bool is_struck_ = false;
 };
 
-class LifeTest : public ::testing::TestWithParam<uint64_t> {};
+class LifeTest : public ::testing::TestWithParam<uint64_t> {
+ protected:
+  static void ExpectNothingWrong(absl::FunctionRef<std::string()> live) {
+    SCOPED_TRACE(absl::StrCat("To repeat it: TROUPE_SEEDS=", GetParam(), " ",
+                              program_invocation_name,
+                              ", and TROUPE_SIM_TRACE=1 for the logs of the nodes"));
+    std::string wrong;
+    KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { wrong = live(); })) wrong = Words(*error);
+    EXPECT_TRUE(wrong.empty()) << wrong;
+  }
+
+  Books books_{GetParam()};
+};
 
 TEST_P(LifeTest, EachCentIsWhereTheLedgerSaysOrInARecord) {
-  SCOPED_TRACE(absl::StrCat("To repeat it: TROUPE_SEEDS=", GetParam(), " ", program_invocation_name,
-                            ", and TROUPE_SIM_TRACE=1 for the logs of the nodes"));
-  std::string wrong;
-  KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { wrong = Life(GetParam()).Live(); }))
-    wrong = Words(*error);
-  EXPECT_TRUE(wrong.empty()) << wrong;
+  ExpectNothingWrong([&] { return Life(GetParam(), books_).Live(); });
+}
+
+TEST_P(LifeTest, ABackupOfTroubledTimesGoesOnAsTheServiceAndIsHarmlessAsACopy) {
+  ExportedActors backup;
+  ExpectNothingWrong([&] { return Life(GetParam(), books_).LiveUntil(backup); });
+  if (HasFailure()) return;
+  Books of_copy = books_;
+  ExpectNothingWrong([&] { return Life(~GetParam(), of_copy).RehearseWith(backup); });
+  ExpectNothingWrong([&] { return Life(~GetParam(), books_).GoOnFrom(backup); });
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(6, 100))),

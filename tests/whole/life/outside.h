@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "troupe/runtime/random.h"
 
@@ -33,6 +34,8 @@ class Outside {
   // Returns true if an account or the provider has ever said no to this payment.
   bool HasRefused(const std::string& payment) const { return refused_.contains(payment); }
   void NeverRefuse(const std::string& payment) { spared_.insert(payment); }
+  // The idempotency keys of all requests that nodes have sent, in their order.
+  std::vector<std::string>& fetched() { return fetched_; }
   // How many cents of each payment the provider has.
   std::map<std::string, int64_t>& paid_out() { return paid_out_; }
 
@@ -65,6 +68,7 @@ class Outside {
   std::set<std::string> refused_, spared_, executed_;  // Names of payments.
   std::map<std::string, unsigned> answers_;            // By idempotency key.
   std::map<std::string, int64_t> paid_out_;
+  std::vector<std::string> fetched_;
 };
 
 }  // namespace troupe::life

@@ -285,6 +285,7 @@ class FakeProvider final : public Module {
     Host& host = worker.self.host;
     WebClient::Of(host).SetFake([outside = outside_, &host](const WebRequest& request) {
       const std::string key(FindHeader(request.headers, "Idempotency-Key"));
+      outside->fetched().push_back(key);
       const unsigned status = outside->Answer(request.url, request.body, key);
       return host.timer().afterDelay(100 * kj::MILLISECONDS).then([status] {
         return WebAnswer{status, {}, ""};
