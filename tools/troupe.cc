@@ -55,9 +55,9 @@ struct OptionalCommand {
   const char* module;
 };
 constexpr OptionalCommand kOptionalCommands[] = {
-    {"run", "compute"},        {"keep-node", "compute"},    {"run-node", "compute"},
-    {"files", "compute"},      {"compensate", "workflows"}, {"actors workflows", "workflows"},
-    {"workflows", "workflows"}};
+    {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
+    {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
+    {"workflows", "workflows"}, {"markers", "workflows"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -98,6 +98,7 @@ constexpr const char* kCommands = R"(
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
 {workflows}
 {compensate}
+{markers}
   runs [show] [WHICH]      lists the methods that are paused, or have been running for more than a
                            second; show adds their parameters. WHICH is an id, TYPE/KEY, or the
                            beginning of such names and *
