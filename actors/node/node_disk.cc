@@ -161,7 +161,11 @@ absl::Status NodeDisk::Read() {
   DataDirectory& directory = *machine_.data_directory();
   const auto seal_file = ReadSmallFile(directory, kSealFile);
   if (!seal_file.ok() && !absl::IsDataLoss(seal_file.status())) return seal_file.status();
-  if (!seal_file.ok()) NoteDamage("the file \"records-seal\" of the data directory is damaged");
+  // The membership repairs the last three, but the operator must hear of them, too.
+  for (const char* name : {kSealFile, kLogEndFile, "identity", "acceptor", "map"}) {
+    if (const auto read = directory.Read(name); absl::IsDataLoss(read.status()))
+      NoteDamage(absl::StrCat("the file \"", name, "\" of the data directory is damaged"));
+  }
   if ((must_erase_ = seal_file.value_or("") == kErasing)) return absl::OkStatus();
   const Id128 named_log = LogOfSealFile(seal_file.value_or(""));
   has_seal_file_ = !named_log.IsZero();

@@ -44,7 +44,7 @@ class SalvageTest : public DocketFixture {
   }
   std::string Notices() {
     std::string all;
-    for (const Finding& finding : Diagnose(Report())) all += finding.text;
+    for (const Finding& finding : FindingsOf(Report())) all += finding.text;
     return all;
   }
   SalvageReport Ask(SalvageRequest request) { return cluster_->Await(Salvage(*client_, request)); }
