@@ -18,6 +18,7 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/cut_short.h"
@@ -36,6 +37,20 @@ const MethodInfo* FindChange(const ActorSelf& caller, const ActorId& target, uin
   const ActorType* const type = caller.worker.registry().Find(target.type);
   const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
   return method == nullptr || method->read_only ? nullptr : method;
+}
+
+// Returns the key for the calls of the running turn. They need one if a client's retry would run
+// the turn again after a loss of this shard, and a durable shard could recognize them (C23).
+EffectKey KeyOfEffects(const ActorSelf& self, const KeptState& kept) {
+  if (!kept.open() || kept.turn->call.get() == nullptr) return {};
+  const CallId& id = kept.turn->call->header().id;
+  const auto* const by = std::get_if<ActorCall>(&id);
+  if (by != nullptr ? !by->key : !HasKey(id)) return {};
+  const ClusterState& map = self.worker.map();
+  if (map.IsDurable(self.shard.shard_id())) return {};
+  if (by != nullptr) return by->key;
+  if (!map.IsOnDisk() || map.format_level < kLevelOfLosses) return {};
+  return {self.shard.lineage(), self.type.options.idempotency_ttl};
 }
 
 struct OffloadedJob {
@@ -129,7 +144,9 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 // calls Tell().
 class CallOrigins::OneWayOrigin final : public CallOrigin {
  public:
-  explicit OneWayOrigin(KeptState& kept) : kept_(&kept) { copies_params_ = true; }
+  OneWayOrigin(const ActorSelf& self, KeptState& kept) : self_(self), kept_(&kept) {
+    copies_params_ = true;
+  }
 
   void Detach() { kept_ = nullptr; }
 
@@ -140,9 +157,17 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
   }
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const SendOptions& options) override {
-    static constexpr ReplyNote kIgnoring{.outcome = Ending::kGone, .ignores_declared_errors = true};
-    kept().Tell(target, interface_id, method_id, params, options.metadata,
-                options.ignores_declared_errors ? BytesOfNote(kIgnoring) : std::string_view());
+    KeptState& kept = this->kept();
+    ReplyNote note{.outcome = Ending::kGone,
+                   .ignores_declared_errors = options.ignores_declared_errors};
+    if (const EffectKey key = KeyOfEffects(self_, kept);
+        key && !IsObserverKey(target.key) && !IsPoolKey(target.key))
+      note.key = key.ForOneWayCall();
+    std::string bytes;
+    if (note.key || note.ignores_declared_errors) bytes = BytesOfNote(note);
+    // One-way calls are counted apart, because the steps must be the same with and without a key.
+    if (note.key) AppendFlat(kept.Frame().TakeId(target, ~interface_id, method_id), bytes);
+    kept.Tell(target, interface_id, method_id, params, options.metadata, bytes);
     return {EmptyResults()};
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { Throw(kj::mv(why)); }
@@ -153,18 +178,21 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
     return *kept_;
   }
 
-  KeptState* kept_;  // Null if a Tell object has outlived its activation.
+  const ActorSelf& self_;  // Valid while `kept_` is set.
+  KeptState* kept_;        // Null if a Tell object has outlived its activation.
 };
 
 // Lets a module, such as that of transactions, make calls as steps of one run (call_scope.h). These
 // calls fail once the run's turn has ended.
 class CallOrigins::TurnScope final : public CallScope {
  public:
-  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id, std::string_view called)
+  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 name, Id128 id,
+            std::string_view called)
       : turns_(kj::mv(turns)),
         called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
+        name_(name),
         id_(id) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
@@ -180,6 +208,9 @@ class CallOrigins::TurnScope final : public CallScope {
     if (is_effect) limits.deadline.reset();
     StepKey key = calls->TakeStep(target, interface_id, method_id, params, options);
     CallHeader header = calls->HeaderOfTurn(target, interface_id, method_id, key.id, options);
+    // A scope has one effect, such as a commit, which a retry after a loss must not repeat (C23).
+    if (auto& call = std::get<ActorCall>(header.id); call.key && is_effect)
+      call.id = DerivedId(name_, target, interface_id, method_id, 0);
     return calls->CallByLetter(std::move(key), std::move(header), std::move(params), limits,
                                is_effect);
   }
@@ -229,6 +260,7 @@ class CallOrigins::TurnScope final : public CallScope {
   const std::string called_;
   const ActorId self_;
   const uint64_t turn_;
+  const Id128 name_;  // Unlike `id_`, it follows from the run's id alone.
   const Id128 id_;
 };
 
@@ -236,7 +268,7 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
     : self_(self),
       kept_(kept),
       of_turns_(kj::refcounted<TurnOrigin>(*this)),
-      told_(kj::refcounted<OneWayOrigin>(kept)) {}
+      told_(kj::refcounted<OneWayOrigin>(self, kept)) {}
 
 CallOrigins::~CallOrigins() noexcept(false) {
   Detach();
@@ -322,7 +354,8 @@ CallChain CallOrigins::ChainOfRead(const InboundCall* read) const {
           .id = ActorCall{.caller = self_.id,
                           .id = step,
                           .unattended = kept_.turn->unattended,
-                          .relay = frame.relay},
+                          .relay = frame.relay,
+                          .key = KeyOfEffects(self_, kept_)},
           .chain = frame.chain,
           .metadata = kept_.turn->metadata.And(options.metadata)};
 }
@@ -398,6 +431,7 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   if (auto why = WhyNotCallable(header, params, &self_.worker.map()))
     return RejectedCall(*std::move(why));
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
+  if (!is_effect) std::get<ActorCall>(header.id).key = {};
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
   kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
   // A doubtful call keeps its deadline. Otherwise an untrusted caller could make the actor wait for
@@ -482,7 +516,7 @@ kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
   const uint64_t fresh = self_.host.RandomId().lo;
   const Id128 id{name.hi, JournalOfRun().RecallOrNote(name, fresh).value_or(fresh)};
-  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id, called);
+  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), name, id, called);
 }
 
 kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request, SendRequest send) {

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "troupe/actors/call_origin.h"
+#include "troupe/actors/calls/effect_key.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/recycled.h"
@@ -43,6 +44,7 @@ struct ActorCall {
   // True if this is a one-way call that has failed at `caller`, and now comes back to the actor
   // that has made it (kReturns in part_method.h).
   bool returned = false;
+  EffectKey key = {};  // Travels only in a letter.
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 

@@ -37,6 +37,10 @@ inline bool IsErase(const CallHeader& call) {
   return call.interface_id == kActivationInterface && call.method_id == kEraseMethod;
 }
 
+// Leaves or revokes a will (Will in channels/notes.h). The shard of the called actor takes this
+// one-way call itself.
+inline constexpr uint16_t kWillMethod = PartMethod(6, 1, kUrgent);
+
 // These take a CallHeader or a Letter::Content. TableOf() returns 0 unless the call is for a part.
 template <typename Call>
 TableId TableOf(const Call& call) {

@@ -1,6 +1,7 @@
 #include "troupe/actors/channels/channel_log.h"
 
 #include <kj/debug.h>
+#include <algorithm>
 
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
@@ -94,6 +95,22 @@ ChannelLog::Segments ChannelLog::Find(const ActorStore& store) {
     if (IsSegment(row) && !stored.tombstone()) out.emplace(row, stored.books);
     return true;
   });
+  return out;
+}
+
+std::string ChannelLog::WithoutLettersTo(const std::vector<uint64_t>& types,
+                                         std::string_view segment) {
+  std::string out;
+  for (VarintReader in(segment); !in.rest().empty();) {
+    const std::string_view entry = in.rest();
+    const bool is_letter = in.Number() == static_cast<uint64_t>(EntryKind::kLetter);
+    in.Number();  // The key.
+    const std::string_view body = in.Bytes(in.Number());
+    KJ_REQUIRE(in.ok(), "the log of calls is malformed");
+    if (is_letter && std::ranges::count(types, PackedHead::Unpack(body).target().type) > 0)
+      continue;
+    out += entry.substr(0, entry.size() - in.rest().size());
+  }
   return out;
 }
 

@@ -42,6 +42,9 @@ class ChannelLog {
   static bool IsSegment(const ActorId& row);
   using Segments = std::map<ActorId, std::string_view>;  // The bytes of each segment, by its row.
   static Segments Find(const ActorStore& store);
+  // Returns a segment without the letters, also removed ones, whose targets have one of the
+  // `types`. Throws if it is malformed.
+  static std::string WithoutLettersTo(const std::vector<uint64_t>& types, std::string_view segment);
   struct Loaded {
     std::vector<HeldLetter*> letters;  // In the order in which they were added.
     bool malformed = false;            // A part of the log could not be read, and was skipped.
@@ -81,6 +84,13 @@ class ChannelLog {
       if (sender >= kClientBit) visit(sender, taken.number);
     }
   }
+
+  // ---- Marks: two numbers that the shard keeps under a name, for as long as it lives. They are
+  // stored like the taken number of a sender that does not exist, and no backup restores them.
+
+  // Returns (0, 0) if there is no such mark.
+  LetterNumber ReadMark(uint64_t name) const { return TakenFrom(name & ~kClientBit); }
+  void WriteMark(uint64_t name, LetterNumber value) { SetTaken(name & ~kClientBit, value); }
 
   // ---- Writing
 

@@ -362,8 +362,7 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
     const AnswerQuotas::Use use =
         key != nullptr ? AnswerQuotas::Use::kKeys : AnswerQuotas::Use::kAnswers;
     if (key == nullptr && sender.result_bytes >= kStoredResultsBytesMax) return false;
-    return bytes <= kSmallResultBytes ||
-           (bytes <= kStoredResultBytesMax && !quotas_.IsOverdrawn({use, note.principal}));
+    return Fits(bytes, {use, note.principal});
   };
   if (note.outcome == Ending::kResults && !fits()) {
     note.outcome = Ending::kGone;
@@ -384,6 +383,41 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
   if (key->open != nullptr)
     stored.deadline = std::max(stored.deadline, key->open->deadline() + kSenderKeptBeyondDeadline);
   Keep(note.call.client, *key, &stored);
+}
+
+bool ClientCalls::Fits(size_t result_bytes, AnswerQuotas::Account account) const {
+  return result_bytes <= kSmallResultBytes ||
+         (result_bytes <= kStoredResultBytesMax && !quotas_.IsOverdrawn(account));
+}
+
+// An effect cannot be refused, so it is charged to its principal, whose next keys are refused.
+void ClientCalls::StoreEffect(const Id128& name, const CallHeader& call, uint64_t checksum,
+                              const CallOutcome& outcome) {
+  const EffectKey effect = std::get<ActorCall>(call.id).key;
+  const auto [at, is_new] = keys_.try_emplace(name);
+  Key& key = at->second;
+  if (is_new) key.principal = AccountOf(call);
+  key.checksum = checksum;
+  Payload params = EncodeOutcome(outcome);
+  StoredNote note{0, {name, kChosenId}, checksum, key.principal};
+  note.outcome = outcome.results() != nullptr ? Ending::kResults : Ending::kError;
+  note.lineage = effect.lineage();
+  if (note.outcome == Ending::kResults &&
+      !Fits(params.size_bytes(), {AnswerQuotas::Use::kKeys, key.principal})) {
+    note.outcome = Ending::kGone;
+    params = {};
+  }
+  HeldLetter& stored = log_.Add(Letter({.target = Pseudonym(call.actor),
+                                        .params = params.words(),
+                                        .kind = Letter::Kind::kKey,
+                                        .note = BytesOfNote(note)}));
+  stored.deadline = clock_.Now() + effect.ttl();
+  Keep(name, key, &stored);
+}
+
+const HeldLetter* ClientCalls::FindEffect(const Id128& name) const {
+  const auto found = keys_.find(name);
+  return found == keys_.end() ? nullptr : found->second.stored;
 }
 
 // Both forms of Keep() replace a stored answer by `stored`, which may be null, and remove the old

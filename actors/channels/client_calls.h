@@ -85,6 +85,11 @@ class ClientCalls final : private InboundCall::Watcher {
   [[nodiscard]] bool Reopen(InboundCall& cut);
   // Adds the outcome of an admitted call to the next batch.
   void Store(const CallHeader& call, const CallOutcome& outcome, absl::Duration idempotency_ttl);
+  // The same for the call of an actor that has an EffectKey (C23). FindEffect() returns the letter
+  // with its outcome and a StoredNote, or null.
+  void StoreEffect(const Id128& name, const CallHeader& call, uint64_t checksum,
+                   const CallOutcome& outcome);
+  const HeldLetter* FindEffect(const Id128& name) const;
   // Forgets expired keys and idle senders. Must be called about once a second.
   void Expire(absl::Time now);
 
@@ -131,6 +136,7 @@ class ClientCalls final : private InboundCall::Watcher {
   Slots::iterator End(Sender& sender, Slots::iterator slot);
   void Keep(Sender& sender, Slot& slot, HeldLetter* stored);
   void Keep(const Id128& id, Key& key, HeldLetter* stored);
+  bool Fits(size_t result_bytes, AnswerQuotas::Account account) const;
   void Forget(Keys::iterator key);
   void Charge(Sender& sender);
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -88,6 +89,24 @@ Letter ToldAgain(const Letter& letter, const DeadLetter& dead) {
 }
 
 }  // namespace
+
+Letter MakeDeadLetterOfLost(const Letter& told, std::string what, absl::Time now) {
+  Letter::Content call = told.content();
+  const std::string note = NoteOf({.at = now,
+                                   .what = std::move(what),
+                                   .error = Words(LostWithItsReceiver(told)),
+                                   .callee = ActorId(call.target),
+                                   .interface_id = call.interface_id,
+                                   .method_id = call.method_id},
+                                  call.kind);
+  call.target = std::exchange(call.caller, {});
+  call.interface_id = kSeeCalleeHead;
+  call.kind = Letter::Kind::kDead;
+  call.note = note;
+  Letter letter(call);
+  letter.Stamp(told.postmark());
+  return letter;
+}
 
 std::string DeadLetters::DescribeOne() const {
   const DeadLetter dead = Decode(*by_actor_.begin()->second);

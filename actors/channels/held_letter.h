@@ -17,8 +17,9 @@ class HeldLetter : public Letter {
   explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
 
   absl::Time deadline = absl::InfiniteFuture();  // For a timed() letter, by this node's clock.
-  bool has_run = false;      // Its method has run, so an error is the method's own and no refusal.
-  bool dropped = false;      // An operator or an erasure has ended it, so it leaves no dead letter.
+  bool has_run = false;  // Its method has run, so an error is the method's own and no refusal.
+  bool dropped = false;  // An operator or an erasure has ended it, so it leaves no dead letter.
+  bool is_held_until_run = false;  // By the Outbox, see HoldsUntilRun().
   uint32_t waits_since = 0;  // When it began to wait for its actor, in milliseconds that wrap.
 
  private:

@@ -94,7 +94,7 @@ Letter Letter::Take(std::string_view& in) {
   out.bytes_ = in;
   ExpectOfLetter(in.size() >= sizeof(Head));
   const Head& head = out.head();
-  ExpectOfLetter(head.kind <= Kind::kDead && head.params_bytes % kWord == 0 &&
+  ExpectOfLetter(head.kind <= Kind::kWill && head.params_bytes % kWord == 0 &&
                  head.params_bytes <= kCallBytesMax + kFrameRestBytes &&
                  std::max(head.target_bytes, head.caller_bytes) <= kKeyBytesMax &&
                  TakeBytes(in, head.letter_bytes(), out.bytes_));
@@ -108,6 +108,7 @@ void Letter::Check() const {
                             : asks                  ? sizeof(AskNote)
                             : kind() <= Kind::kStep ? sizeof(StepNote)
                             : kind() == Kind::kDead ? sizeof(DeadNote)
+                            : kind() == Kind::kWill ? sizeof(WillNote)
                                                     : sizeof(StoredNote);
   ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
   if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));

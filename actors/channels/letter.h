@@ -41,6 +41,7 @@ class Letter {
     kStored,  // The stored answer to a client's call.
     kKey,     // The stored answer to a call with an idempotency key.
     kDead,    // See dead_letters.h.
+    kWill,    // See wills.h.
   };
   // Written by the shard that sends the letter.
   struct Postmark {

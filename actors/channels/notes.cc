@@ -1,5 +1,8 @@
 #include "troupe/actors/channels/notes.h"
 
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/module_context.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
@@ -12,6 +15,12 @@ struct ChainLinkHead {
   uint64_t turn;
   uint32_t key_bytes;
   uint32_t has_effects;
+};
+
+struct WillHead {
+  uint64_t name;
+  uint32_t method;
+  uint32_t callee;
 };
 
 // Calls visit(ActorView, const ChainLinkHead&).
@@ -29,6 +38,30 @@ void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
 
 }  // namespace
 
+bool Will::IsNeeded(const ClusterState& map, ShardId shard) {
+  return !map.IsDurable(shard) && map.format_level >= kLevelOfLosses;
+}
+
+Payload Will::Encode() const {
+  std::string bytes;
+  AppendFlat(WillHead{name, method, static_cast<uint32_t>(callee)}, bytes);
+  return PackBytes(bytes.append(params.bytes()));
+}
+
+std::optional<Will> Will::Decode(const Payload& encoded) {
+  std::optional<Will> out;
+  (void)kj::runCatchingExceptions([&] {
+    std::string_view in = UnpackBytes(encoded);
+    WillHead head;
+    if (!TakeFlat(in, head)) return;
+    Will will{head.name, static_cast<uint16_t>(head.method),
+              head.callee == 0 ? Callee::kHeir : Callee::kTestator};
+    if (will.method != 0) CheckMessage((will.params = Payload::Own(CopyWords(in))).words());
+    out = std::move(will);
+  });
+  return out;
+}
+
 ActorId Pseudonym(const ActorId& actor) {
   ActorId out{actor.type, KeyWithHash(PlacementHash(actor))};
   if (!AffinityOf(actor.key).empty()) out.key += KeyWithHash(ActorKeyHash(actor));
@@ -41,6 +74,7 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   note.id = id.id;
   note.relay = id.relay;
   note.unattended = id.unattended;
+  note.key = id.key;
   note.chain_links = static_cast<uint32_t>(header.chain.size());
   RecycledString bytes;
   bytes.reserve(sizeof note + kUsualLinkBytes * header.chain.size());
@@ -61,6 +95,15 @@ ReplyNote ReplyNoteOf(const Letter& letter) {
   std::string_view in = letter.content().note;
   TakeFlat(in, note);
   return note;
+}
+
+Id128 IdOfCall(const Letter& call) {
+  if (call.kind() == Letter::Kind::kAsk) return call.note<AskNote>().id;
+  Id128 id = call.id();
+  if (!EffectKeyOf(call)) return id;
+  std::string_view in = call.content().note.substr(sizeof(ReplyNote));
+  TakeFlat(in, id);
+  return id;
 }
 
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
@@ -84,6 +127,17 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
                  .note = std::string(BytesOfNote(note)).append(rest)});
 }
 
+bool FailsWithItsReceiver(const Letter& letter) {
+  return letter.kind() == Letter::Kind::kCall &&
+         letter.content().interface_id != kActivationInterface;
+}
+
+kj::Exception LostWithItsReceiver(const Letter& told) {
+  return Failed(absl::StrCat("StateLost: shard ", told.postmark().to,
+                             " was lost with the call, so it is not known whether the call ran"),
+                ErrorCode::kStateLost);
+}
+
 void CheckChain(const Letter::Content& ask, const AskNote& note) {
   ForEachLink(ask, note, [](ActorView, const ChainLinkHead&) {});
 }
@@ -94,17 +148,17 @@ CallHeader HeaderOf(const Letter& letter) {
                     .interface_id = content.interface_id,
                     .method_id = content.method_id,
                     .id = ActorCall{.caller = ActorId(content.caller),
-                                    .id = letter.id(),
+                                    .id = IdOfCall(letter),
                                     .told = true,
                                     .era = letter.number().epoch,
                                     .number = letter.number().seq,
                                     .descent = content.descent,
-                                    .returned = content.kind == Letter::Kind::kReturned},
+                                    .returned = content.kind == Letter::Kind::kReturned,
+                                    .key = EffectKeyOf(letter)},
                     .metadata = std::move(content.metadata)};
   if (content.kind != Letter::Kind::kAsk) return header;
   const auto& note = letter.note<AskNote>();
   auto& id = std::get<ActorCall>(header.id);
-  id.id = note.id;
   id.told = false;
   id.unattended = note.unattended;
   id.relay = note.relay;

@@ -3,11 +3,17 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/channels/letter.h"
 
 namespace troupe {
+
+struct ClusterState;
+
+// From this format level on, letters may have an EffectKey, and actors leave wills.
+inline constexpr uint32_t kLevelOfLosses = 2;
 
 // A one-way call that is refused for this long becomes a dead letter. Until then, an operator can
 // fix the cause (C22).
@@ -35,7 +41,9 @@ struct ReplyNote {
   // If set, the reply is a *receipt*: a call of `method` whose parameters are the part's own bytes.
   // It does not have the outcome, so an error is treated like that of any one-way call.
   uint32_t receipt = false;
-  uint32_t ignores_declared_errors = false;  // See TellOptions. Only in a call that wants no reply.
+  // These two are only for a call that wants no reply. With a key, the call's Id128 follows.
+  uint8_t ignores_declared_errors = false;  // See TellOptions.
+  EffectKey key = {};
 
   bool wanted() const { return outcome == Ending::kOpen; }
   // Returns true if an error goes to the caller's part, and so leaves no dead letter.
@@ -50,12 +58,13 @@ inline constexpr char kReceiptOfRefusal[] = "troupe-refused";
 struct AskNote {
   static constexpr int64_t kNoDeadline = INT64_MAX;  // The call waits for as long as it takes.
 
-  int64_t time_ms = 0;          // See Letter::timed().
-  Id128 step;                   // The caller's step (StepKey::id), which the answer names again.
-  Id128 id;                     // ActorCall::id.
-  uint64_t lineage = 0;         // Of the called shard. No other lineage runs the call.
-  uint64_t relay = 0;           // See ActorCall.
-  uint32_t unattended = false;  // See ActorCall.
+  int64_t time_ms = 0;         // See Letter::timed().
+  Id128 step;                  // The caller's step (StepKey::id), which the answer names again.
+  Id128 id;                    // ActorCall::id.
+  uint64_t lineage = 0;        // Of the called shard. No other lineage runs the call.
+  uint64_t relay = 0;          // See ActorCall.
+  uint8_t unattended = false;  // See ActorCall.
+  EffectKey key = {};
   uint32_t chain_links = 0;
 };
 
@@ -91,7 +100,30 @@ struct StoredNote {
   uint64_t lane_or_checksum = 0;  // The lane for kStored, the arguments' checksum for kKey.
   uint64_t principal = 0;         // The account that pays for the answer (AnswerQuotas).
   Ending outcome = Ending::kOpen;
-  uint8_t unused[7] = {};
+  uint8_t lineage = 0;  // For the outcome of an actor's call, that of its EffectKey.
+  uint8_t unused[6] = {};
+};
+
+// The note of Kind::kWill: where the testator was when it left the will.
+struct WillNote {
+  uint64_t shard = 0;
+  uint64_t lineage = 0;
+};
+
+// The parameters of kWillMethod, which a testator tells to an heir (wills.h). If the testator's
+// shard is lost, one of the two gets a one-way call for a part from the other.
+struct Will {
+  enum class Callee : uint8_t { kHeir, kTestator };
+
+  uint64_t name = 0;    // The will replaces an earlier one of this name between the two actors.
+  uint16_t method = 0;  // 0 only revokes that one.
+  Callee callee = Callee::kHeir;
+  Payload params = {};
+
+  // Returns true if the actors of this shard must leave wills.
+  static bool IsNeeded(const ClusterState& map, ShardId shard);
+  Payload Encode() const;
+  static std::optional<Will> Decode(const Payload& encoded);  // Nothing if it is malformed.
 };
 
 // Returns the name that a letter of Kind::kKey has as its target. It consists of hashes, by which a
@@ -110,8 +142,21 @@ std::string_view BytesOfNote(const Note& note) {
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
 // For a letter without a ReplyNote, returns one that asks for no reply.
 ReplyNote ReplyNoteOf(const Letter& letter);
+// Returns the key of a call, which marks nothing unless the letter has one.
+inline EffectKey EffectKeyOf(const Letter& call) {
+  if (call.kind() == Letter::Kind::kAsk) return call.note<AskNote>().key;
+  return call.has_note() ? ReplyNoteOf(call).key : EffectKey();
+}
+// Returns ActorCall::id. Only with an EffectKey can two one-way calls have the same.
+Id128 IdOfCall(const Letter& call);
 // Returns the reply or the receipt for a one-way call that has asked for it.
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
+// Returns true if the letter must not be sent again once it may have reached a shard that is lost
+// (C18). The calls of modules are, because these know what to make of them.
+bool FailsWithItsReceiver(const Letter& letter);
+// Return the error of such a letter, and the dead letter that its caller keeps, under the same id.
+kj::Exception LostWithItsReceiver(const Letter& told);
+Letter MakeDeadLetterOfLost(const Letter& told, std::string what, absl::Time now);
 // Throws FAILED if the chain of an awaited call is malformed.
 void CheckChain(const Letter::Content& ask, const AskNote& note);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.

@@ -23,7 +23,7 @@ void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
   if (is_new) {
     channel.to = to;
     channel.attempt = ++attempts_;
-    channel.holds_until_run = HoldsUntilRun(map, shard_, to);
+    channel.next_lineage = NextLineage(map.shards[to]);
     channel.lineage = map.shards[to].lineage;
     channel.epoch = map.shards[to].epoch;
   }
@@ -31,6 +31,7 @@ void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
     if (channel.sent.empty()) NoteProgress(now, channel);
     to_flush_.push_back(&channel);
   }
+  letter.is_held_until_run = letter.told() && HoldsUntilRun(map, letter);
   channel.unsent.Push(letter);
   newest_ = letter.number();
 }
@@ -82,6 +83,7 @@ void Outbox::GoOn(absl::Time now, Channel& channel) {
       *out += letter->bytes();
       if (letter->timed()) letter->SetTimeInCopy(letter->deadline - now, *out);
     }
+    channel.newest_sent = std::max(channel.newest_sent, letters.back()->number());
   }
   if (!channel.sent.empty() || !channel.not_run.empty()) return;
   // A channel ends only when its receiver has confirmed all letters, or the floor would pass a
@@ -108,7 +110,7 @@ void Outbox::Discard(absl::Time now, Channel& channel, LetterNumber confirmed) {
   for (LetterQueue* queue : {&channel.sent, &channel.unsent}) {
     while (!queue->empty() && queue->front().number() <= confirmed) {
       HeldLetter& letter = queue->Pop();
-      if (channel.holds_until_run && letter.told()) {
+      if (letter.is_held_until_run) {
         channel.not_run.emplace(letter.number(), &letter);
       } else {
         log_.Remove(letter);
@@ -146,6 +148,32 @@ void Outbox::OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number)
   Discard(now, *channel, number);
   if (auto run = channel->not_run.extract(number)) log_.Remove(*run.mapped());
   GoOn(now, *channel);
+}
+
+std::vector<HeldLetter*> Outbox::TakeLost(absl::Time now, const ClusterState& map) {
+  std::vector<HeldLetter*> lost;
+  for (auto at = channels_.begin(); at != channels_.end();) {
+    Channel& channel = (at++)->second;
+    const uint64_t next = NextLineage(map.shards[channel.to]);
+    if (std::exchange(channel.next_lineage, next) >= next) continue;
+    const auto take = [&](HeldLetter& letter) {
+      const bool may_have_left =
+          letter.number() <= channel.newest_sent || letter.number().epoch != epoch_;
+      if (!may_have_left || !FailsWithItsReceiver(letter)) return false;
+      lost.push_back(&letter);
+      return true;
+    };
+    std::erase_if(channel.not_run, [&take](const auto& held) { return take(*held.second); });
+    for (LetterQueue* queue : {&channel.sent, &channel.unsent}) {
+      for (LetterQueue all = std::exchange(*queue, {}); !all.empty();) {
+        HeldLetter& letter = all.Pop();
+        if (!take(letter)) queue->Push(letter);
+      }
+    }
+    channel.newest_sent = {};
+    GoOn(now, channel);
+  }
+  return lost;
 }
 
 void Outbox::OnMap(absl::Time now, const ClusterState& map) {

@@ -22,6 +22,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/time/time.h"
 #include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/notes.h"
 #include "troupe/actors/channels/parcel.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -30,13 +31,21 @@ namespace troupe {
 // How many bytes a channel sends without a confirmation. One letter may go beyond that.
 inline constexpr size_t kChannelWindowBytes = 256 << 10;
 
-// Returns true if the sender holds its one-way calls until they have run, and not only until they
-// are taken. A durable sender does so for a receiver that is only in memory, which would lose the
-// calls in a restart of all nodes (C18).
-inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
+// Returns true if the sender holds this one-way call until it has run, and not only until it is
+// taken. It does so if the receiver is only in memory, and the sender is durable or waits for the
+// outcome, so that it can report a call that is lost (C18).
+inline bool HoldsUntilRun(const ClusterState& map, const Letter& told) {
+  const ShardId from = told.postmark().from, to = told.postmark().to;
+  if (from == to) return false;
+  if (told.has_note() && ReplyNoteOf(told).takes_errors()) return !map.IsDurable(to);
   // A shortcut for the usual case: the shards of one set are all stored in the same way.
   if (std::max(from, to) < map.roles[0].shards) return false;
   return map.IsDurable(from) && !map.IsDurable(to);
+}
+
+// Returns the lineage in which a letter that is sent to the shard now will run.
+inline uint64_t NextLineage(const ShardEntry& shard) {
+  return shard.lineage + (shard.state == ShardState::kLost);
 }
 
 class Outbox {
@@ -58,11 +67,18 @@ class Outbox {
   void OnReply(absl::Time now, const Parcel& reply);
   // Called when a letter in `parcel` says that the letter `number` of this shard has run (C18).
   void OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number);
+  // Gives up the letters that fail because their receiver is lost (C18). They stay in the log.
+  // Call it before OnMap().
+  std::vector<HeldLetter*> TakeLost(absl::Time now, const ClusterState& map);
   // Sends the letters of a channel again if its receiver has a new epoch or lineage.
   void OnMap(absl::Time now, const ClusterState& map);
   // Asks the receivers that have confirmed nothing for a while whether they lack letters.
   void Probe(absl::Time now);
 
+  template <typename Visit>
+  void ForEachReceiver(Visit visit) const {
+    for (const auto& [to, channel] : channels_) visit(to);
+  }
   // Calls visit(const Letter& oldest, size_t bytes, absl::Time last_progress) for each channel with
   // letters that are not confirmed.
   template <typename Visit>
@@ -78,10 +94,11 @@ class Outbox {
     ShardId to = 0;
     // Changes whenever the letters are sent again, so that a gap in an earlier attempt is ignored.
     uint16_t attempt = 0;
-    bool holds_until_run = false;
     uint64_t lineage = 0;  // Of the receiver, like `epoch`.
     Epoch epoch = 0;
-    absl::Time progress;  // When a letter was last confirmed, or the wait began.
+    uint64_t next_lineage = 0;
+    LetterNumber newest_sent;  // This primary has sent no later letter to that lineage.
+    absl::Time progress;       // When a letter was last confirmed, or the wait began.
     absl::Time next_probe;
     std::map<LetterNumber, HeldLetter*> not_run;  // Confirmed, but held until they have run.
     LetterQueue sent;                             // Not confirmed yet.

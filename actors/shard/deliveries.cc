@@ -292,8 +292,7 @@ kj::Own<InboundCall> Deliveries::Reopen(CallHeader cut) {
     LetterQueue earlier;
     KJ_DEFER(lane.waiting.PushFront(earlier));
     for (; !lane.waiting.empty(); earlier.Push(lane.waiting.Pop())) {
-      const Letter& letter = lane.waiting.front();
-      if ((letter.told() ? letter.id() : letter.note<AskNote>().id) != id->id) continue;
+      if (IdOfCall(lane.waiting.front()) != id->id) continue;
       auto call = CallOf(lane, Open(lane));
       call->SetMetadata(std::move(cut.metadata));  // As the interceptors have left it.
       return call;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/activation.h"
@@ -59,6 +60,8 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   ChannelLog::Loaded loaded =
       log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
   Held safe;
+  std::vector<HeldLetter*> lost;
+  std::set<ShardId> receivers;
   for (HeldLetter* letter : loaded.letters) {
     if (!letter->travels()) {
       LoadKept(*letter);
@@ -67,7 +70,12 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
     const bool fits =
         (letter->kind() != Letter::Kind::kAnswer || letter->postmark().to != id_) &&
         std::max(letter->postmark().from, letter->postmark().to) < map().shards.size();
-    fits ? safe.letters.Push(*letter) : log_.Remove(*letter);
+    if (fits) {
+      receivers.insert(letter->postmark().to);
+      MayHaveReachedLostShard(*letter) ? lost.push_back(letter) : safe.letters.Push(*letter);
+    } else {
+      log_.Remove(*letter);
+    }
     loaded.malformed |= !fits;
   }
   if (loaded.malformed) {
@@ -77,6 +85,9 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   clients_.LoadSenders();
   has_strays_ = true;
   Release(safe);
+  for (HeldLetter* told : lost) FailAsLost(*told);
+  for (const ShardId to : receivers) NoteLineage(to);
+  CarryOutWills();
   TickAt(absl::InfinitePast());
 }
 
@@ -90,15 +101,65 @@ void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter)
   shard_.next_batch.number = shard_.AskForBatch();
   if (number <= taken.seq) return;
   if (letter.kind() == Letter::Kind::kAnswer) return Take(host_.clock().Now(), {}, letter);
+  if (Wills::Concern(letter))
+    return TakeWill(letter, ShardOf(ActorId(letter.content().caller), map()));
   HeldLetter& held = log_.Add(letter);
   held.deadline = letter.deadline;
   if (held.travels()) return deliveries_.Add(held);
   LoadKept(held);
+  if (letter.kind() == Letter::Kind::kWill) CarryOutWills();
 }
 
 void ShardChannels::LoadKept(HeldLetter& letter) {
   if (letter.kind() == Letter::Kind::kStep) return journals_.Load(letter);
+  if (letter.kind() == Letter::Kind::kWill) return wills_.Load(letter);
   letter.kind() == Letter::Kind::kDead ? dead_.Load(letter) : clients_.Load(letter);
+}
+
+void ShardChannels::WriteMark(uint64_t name, LetterNumber value) {
+  log_.WriteMark(name, value);
+  MarkDirty();
+}
+
+// ---- The loss of another shard
+
+// The mark with the number of a receiver has the lineage for which this shard holds its letters.
+// Without a mark, that is the first. So a cluster that has lost nothing stores none.
+void ShardChannels::NoteLineage(ShardId to) {
+  const uint64_t next = NextLineage(map().shards[to]);
+  if (next > 1 && to != id_ && ReadMark(to).seq != next) WriteMark(to, {0, next});
+}
+
+// Below that level, the earlier primary may have been a node that writes no marks.
+bool ShardChannels::MayHaveReachedLostShard(const Letter& loaded) const {
+  const ShardId to = loaded.postmark().to;
+  return to != id_ && map().format_level >= kLevelOfLosses &&
+         NextLineage(map().shards[to]) > std::max<uint64_t>(ReadMark(to).seq, 1) &&
+         FailsWithItsReceiver(loaded);
+}
+
+// The call may have had effects, of which nothing is known any more, so it is not sent again (C18).
+void ShardChannels::FailAsLost(HeldLetter& told) {
+  const Letter::Content call = told.content();
+  const ReplyNote reply = ReplyNoteOf(told);
+  if (reply.wanted()) Post(MakeReply(call, LostWithItsReceiver(told)));
+  if (!reply.takes_errors()) {
+    const std::string what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id);
+    dead_.Load(log_.Add(MakeDeadLetterOfLost(told, what, actors_.WallNow())));
+    owner_.OnToldCallFailed();
+    OnKept(what, Words(LostWithItsReceiver(told)));
+  }
+  log_.Remove(told);
+  MarkDirty();
+}
+
+void ShardChannels::TakeWill(const Letter& call, ShardId from) {
+  wills_.Take(call, {from, map().shards[from].lineage});
+  if (map().shards[from].state == ShardState::kLost) CarryOutWills();
+}
+
+void ShardChannels::CarryOutWills() {
+  for (Letter& call : wills_.TakeDue(map())) Post(std::move(call));
 }
 
 // ---- Letters that leave
@@ -113,6 +174,7 @@ void ShardChannels::Post(Letter letter) {
   const bool stays =
       !known || IsOutsideOfShards(target) || (has_strays_ && deliveries_.HasLaneOf(letter));
   const ShardId to = stays ? id_ : ShardOf(target, type, map());
+  if (to == id_ && Wills::Concern(letter)) return;  // It would be lost with its testator.
   PostTo(to, std::move(letter));
 }
 
@@ -121,6 +183,7 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
   letter.Stamp({log_.sender(), last_, id_, to});
   HeldLetter& held = log_.Add(std::move(letter));
   held.deadline = deadline;
+  NoteLineage(to);
   MarkDirty();
   to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
   return held.id();
@@ -206,6 +269,7 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
     if (ask.timed()) ask.deadline = DeadlineHere(now, ask.time());
     return deliveries_.Add(ask);
   }
+  if (Wills::Concern(letter)) return TakeWill(letter, parcel.from);
   if (letter.kind() != Letter::Kind::kHasRun) return deliveries_.Add(log_.Add(std::move(letter)));
   LetterNumber number;
   const auto params = letter.content().params.asChars();
@@ -215,6 +279,7 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
   if (letter.postmark().from == id_) call->ChangeHeader().local_epoch = last_.epoch;
+  if (IsKeyed(letter) && !keyed_.Admit(*call)) return;
   if (shard_.DeliverLetter(call)) return;
   if (!letter.told()) {
     return call->Finish(
@@ -240,7 +305,11 @@ std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_
 }
 
 kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
-  if (cut.kind == BegunTurn::Kind::kLetter) return deliveries_.Reopen(cut.header);
+  if (cut.kind == BegunTurn::Kind::kLetter) {
+    auto call = deliveries_.Reopen(cut.header);
+    if (call.get() != nullptr && IsKeyed(*LetterOf(call->header().id))) keyed_.Reopen(*call);
+    return call;
+  }
   const auto journal = journals_.Find(cut.header.actor);
   const Payload params = journal == nullptr ? Payload() : journal->KeptParams();
   if (params.empty()) return {};
@@ -287,6 +356,7 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
 void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
   const auto* error = outcome.error();
   const ReplyNote reply = ReplyNoteOf(letter);
+  if (IsKeyed(letter)) keyed_.OnDone(letter, outcome, HasEffects(letter));
   if (!letter.told()) {
     Answer(letter, outcome);
   } else if (error != nullptr && !reply.takes_errors()) {
@@ -297,7 +367,7 @@ void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
   if (reply.wanted() && (error != nullptr || !outcome.results()->empty()))
     Post(MakeReply(letter.content(), outcome));
   if (const Letter::Postmark& postmark = letter.postmark();
-      letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {
+      letter.told() && HoldsUntilRun(map(), letter)) {
     const kj::ArrayPtr<const capnp::word> number(
         reinterpret_cast<const capnp::word*>(&postmark.number),
         sizeof postmark.number / sizeof(capnp::word));
@@ -345,11 +415,15 @@ bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure)
 void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content& call,
                          const DeadLetter& dead) {
   dead_.Add(postmark, call, dead);
+  OnKept(dead.what, dead.error);
+}
+
+void ShardChannels::OnKept(const std::string& what, const std::string& error) {
   owner_.OnNewDeadLetter();
   MarkDirty();
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Error("a dead letter is kept: see `troupe dead-letters`",
-                      {{"what", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
+                      {{"what", what}, {"error", error}, {"not_logged", *held_back}});
   }
 }
 
@@ -393,7 +467,11 @@ void ShardChannels::TickAt(absl::Time time) {
 
 void ShardChannels::OnMap() {
   const absl::Time now = host_.clock().Now();
+  const std::vector<HeldLetter*> lost = outbox_.TakeLost(now, map());
   outbox_.OnMap(now, map());
+  outbox_.ForEachReceiver([this](ShardId to) { NoteLineage(to); });
+  for (HeldLetter* told : lost) FailAsLost(*told);
+  CarryOutWills();
   journals_.OnMap(now);
 }
 

@@ -9,7 +9,8 @@
 //   Deliveries      hands it to its actor
 //   Journals        takes its answer, if its caller waits
 //   DeadLetters     keeps it if it is one-way, and has failed
-// The calls of clients pass through ClientCalls instead.
+// The calls of clients pass through ClientCalls instead. KeyedEffects and Wills deal with the loss
+// of another shard.
 #pragma once
 
 #include <memory>
@@ -22,7 +23,9 @@
 #include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/outbox.h"
+#include "troupe/actors/channels/wills.h"
 #include "troupe/actors/shard/deliveries.h"
+#include "troupe/actors/shard/keyed_effects.h"
 
 namespace troupe {
 
@@ -77,6 +80,10 @@ class ShardChannels final : private Deliveries::Owner,
 
   void KeepDeadLetter(DeadLetter dead);
   void EraseDeadLetters(const ActorId& actor);
+
+  // For modules: see ChannelLog. The names below 2^32 are taken. A mark goes into the next batch.
+  LetterNumber ReadMark(uint64_t name) const { return log_.ReadMark(name); }
+  void WriteMark(uint64_t name, LetterNumber value);
 
   // ---- For operators
 
@@ -140,7 +147,14 @@ class ShardChannels final : private Deliveries::Owner,
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
   bool IsDeclared(const Letter& told, const kj::Exception& failure) const;
   void Keep(const Letter::Postmark& postmark, const Letter::Content& call, const DeadLetter& dead);
+  void OnKept(const std::string& what, const std::string& error);
   void LoadKept(HeldLetter& letter);
+  bool MayHaveReachedLostShard(const Letter& loaded) const;
+  void NoteLineage(ShardId to);
+  void FailAsLost(HeldLetter& told);
+  void TakeWill(const Letter& call, ShardId from);
+  void CarryOutWills();
+  bool IsKeyed(const Letter& letter) const { return EffectKeyOf(letter) && map().IsDurable(id_); }
   void LookForCongestion(absl::Time now);
   void LookAtFloors(absl::Time now);
 
@@ -168,6 +182,8 @@ class ShardChannels final : private Deliveries::Owner,
   Journals journals_;
   DeadLetters dead_{log_};
   ClientCalls clients_;
+  KeyedEffects keyed_{actors_, clients_};
+  Wills wills_{log_};
   Deliveries deliveries_;
 };
 

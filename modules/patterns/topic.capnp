@@ -13,8 +13,8 @@ interface Listener {
 
   missed @0 (topic :Text, count :UInt64, next :UInt64) -> ();
   # `missed` tells a subscriber that it has missed `count` messages, because the topic's log no
-  # longer has them. The next message that comes has the number `next`. For a client's observer,
-  # `count` is 0 if it is not known, because the topic was erased or lost. Nobody can publish this
+  # longer has them. The next message that comes has the number `next`. `count` is 0 if it is not
+  # known, because the topic was lost or, for a client's observer, erased. Nobody can publish this
   # message.
 }
 
@@ -109,7 +109,7 @@ struct TopicReceipt {
 }
 
 struct TopicSurvivors {
-  # The subscribers that an erased topic passes on to its next life.
+  # The subscribers that an erased or lost topic passes on to its next life.
   subscribers @0 :List(Survivor);
 
   struct Survivor {
@@ -118,6 +118,7 @@ struct TopicSurvivors {
     mayHold @2 :Bool;
     onTrial @3 :Bool;
     missed @4 :UInt64;  # The messages that it has not got, and has not been told of.
+                        # After a loss, it is TopicSubscriber::kGapOfLoss.
   }
 }
 

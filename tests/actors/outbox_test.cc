@@ -68,6 +68,24 @@ TEST_F(OutboxTest, ItsFloorIsBelowEachLetterThatItHolds) {
   EXPECT_EQ(outbox_.Floor(), (LetterNumber{1, 3}));
 }
 
+TEST_F(OutboxTest, GivesUpOnlyTheCallsOfUsersThatMayHaveReachedALostReceiver) {
+  const auto add = [this](uint64_t seq, uint64_t interface_id) {
+    Letter letter({{5, "caller"}, {6, "callee"}, interface_id, 8, EmptyResults().words()});
+    letter.Stamp({log_.sender(), {1, seq}, 0, 1});
+    outbox_.Add({}, map_, log_.Add(std::move(letter)));
+    outbox_.Flush({});
+  };
+  outbox_.OnReply({}, sent_.Reply(Parcel::Kind::kConfirmation, {1, 2}));
+  add(4, kActivationInterface);
+  EXPECT_TRUE(outbox_.TakeLost({}, map_).empty());
+  const ShardState before = std::exchange(map_.shards[1].state, ShardState::kLost);
+  EXPECT_EQ(outbox_.TakeLost({}, map_).size(), 3u);
+  add(5, 7);
+  map_.shards[1].state = before;
+  EXPECT_THAT(LoseReceiver(), ElementsAre(4, 5));
+  EXPECT_TRUE(outbox_.TakeLost({}, map_).empty());
+}
+
 TEST_F(OutboxTest, IgnoresALateReplyOfALostReceiver) {
   const Parcel late = sent_.Reply(Parcel::Kind::kAllRun, {1, 3});
   LoseReceiver();

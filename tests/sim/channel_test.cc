@@ -192,7 +192,7 @@ TEST_P(ChannelTest, WaitingLettersMoveWithTheirShards) {
   EXPECT_TRUE(Gets(300));
 }
 
-TEST_P(ChannelTest, ADurableSenderKeepsItsLettersUntilAReceiverInMemoryHasRunThem) {
+TEST_P(ChannelTest, ADurableSenderReportsTheLettersThatAReceiverInMemoryHasLost) {
   Begin();
   const auto pour = [&] { cluster_->Await(client_->Get<Spring>("spring").Pour(sink_)); };
   pour();
@@ -207,7 +207,8 @@ TEST_P(ChannelTest, ADurableSenderKeepsItsLettersUntilAReceiverInMemoryHasRunThe
   works_.closed.clear();
   ASSERT_TRUE(Ask("a", OperatorRequest::Kind::kRecoverShards).status.ok());
   cluster_->Run(absl::Seconds(3));
-  EXPECT_EQ(Look().taken, 2u);
+  EXPECT_EQ(Look().taken, 0u);
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 2u);
 }
 
 TEST_P(ChannelTest, LettersForATypeThatNobodyHostsWaitForAnUpgrade) {

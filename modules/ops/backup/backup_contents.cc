@@ -34,6 +34,12 @@ bool EndsWithItsCluster(const Letter& letter) {
   return letter.target().type == 0 || IsObserverKey(letter.target().key);
 }
 
+Letter WithWillNote(const Letter& will, WillNote note) {
+  Letter::Content content = will.content();
+  content.note = BytesOfNote(note);
+  return Letter(content);
+}
+
 class Survey {
  public:
   explicit Survey(const StoredBackup& backup) : backup_(backup) {}
@@ -87,10 +93,33 @@ class Survey {
       absl::Duration left = letter->timed() ? letter->deadline - absl::Time() : absl::Duration();
       if (letter->kind() == Letter::Kind::kAsk && left > absl::ZeroDuration())
         left = kRestoredCallTime;
-      if (!EndsWithItsCluster(*letter))
-        letters_[OrderOf(*letter, shard, log)].push_back({*letter, left});
+      if (FailsWithItsReceiver(*letter) && !backup_.info.lineages.contains(letter->postmark().to)) {
+        FailAsLost(*letter);
+      } else if (!EndsWithItsCluster(*letter)) {
+        letters_[OrderOf(*letter, shard, log)].push_back({DueIfLost(*letter), left});
+      }
       log.Remove(*letter);
     }
+  }
+
+  // The backup lacks the shard of this call, which may have begun there (C18).
+  void FailAsLost(const Letter& told) {
+    if (ReplyNoteOf(told).takes_errors()) {
+      Letter reply = MakeReply(told.content(), LostWithItsReceiver(told));
+      reply.Stamp(told.postmark());
+      return letters_[kKeptOrTaken].push_back({std::move(reply), {}});
+    }
+    const std::string what = "a one-way call to " + ActorId(told.target()).ToString();
+    letters_[kKeptOrTaken].push_back({MakeDeadLetterOfLost(told, what, backup_.info.made_at), {}});
+  }
+
+  // A will whose testator is not in the backup gets the lineage 0, and so is carried out (C24).
+  Letter DueIfLost(const Letter& letter) const {
+    if (letter.kind() != Letter::Kind::kWill) return letter;
+    const auto& note = letter.note<WillNote>();
+    const auto found = backup_.info.lineages.find(static_cast<ShardId>(note.shard));
+    const bool is_there = found != backup_.info.lineages.end() && found->second == note.lineage;
+    return is_there ? letter : WithWillNote(letter, {});
   }
 
   // Decides as its receiver would have (docs/channels.md C3, C9).
@@ -133,6 +162,9 @@ std::map<ShardId, std::vector<OpenLetter>> AddressLetters(std::vector<OpenLetter
       note.lineage = asks.contains(note.ask) ? map.shards[other].lineage : 0;
       content.note = BytesOfNote(note);
       open.letter = Letter(content);
+    } else if (old.kind() == Letter::Kind::kWill) {
+      const bool is_due = old.note<WillNote>().lineage == 0;
+      open.letter = WithWillNote(old, {other, is_due ? 0 : map.shards[other].lineage});
     } else if (old.travels()) {
       // No shard here holds a one-way call until it has run (C18), so none may be told that it has.
       open.letter = old.Copy();

@@ -16,6 +16,7 @@
 #include "troupe/patterns/topics/topic_part.h"
 #include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/patterns/topics/topic_waits.h"
+#include "troupe/patterns/topics/topic_wills.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -179,6 +180,8 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
   if (absl::IsPermissionDenied(next.status()))
     return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
   if (!next.ok()) return Failed(absl::StrCat(name, next.status().message()));
+  const TopicSubscriber one = topic.subscribers().Find(who.id).value();
+  LeaveWillFor(topic.actor, topic.subscribers().WhoIs(one), one);
   call.getResults().setNext(*next);
   Deliver();
   return kj::READY_NOW;
@@ -190,6 +193,7 @@ kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   const auto found = subscribers.Find(ReadActor(call.getParams().getSubscriber()));
   if (!found) return kj::READY_NOW;
   if (!caller.MayChange(found->owner)) return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
+  RevokeWillFor(TopicPart::Of(context()).actor, subscribers.WhoIs(*found).id);
   subscribers.Remove(*found);
   call.getResults().setWas(true);
   Deliver();

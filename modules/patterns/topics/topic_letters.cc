@@ -111,9 +111,10 @@ class TopicTelling {
 
   void TellNext(TopicSubscriber& to, const TopicSubscribers::Who& who) {
     const bool notice = to.gap > 0;
+    const uint64_t gap = std::exchange(to.gap, 0);
+    const uint64_t count = gap < TopicSubscriber::kGapOfLoss ? gap : 0;
     const TopicMessage call =
-        notice ? MissedNotice(std::string(name_), std::exchange(to.gap, 0), to.next)
-               : MessageAt(to.next++);
+        notice ? MissedNotice(std::string(name_), count, to.next) : MessageAt(to.next++);
     const bool receipt = to.window.Add(now_, call.bytes()) || notice || DecidesTrial(to, call);
     const ReplyNote note{.outcome = Ending::kGone, .optional = notice, .lapses = Lapses(to, call)};
     kept_.Tell(who.id, call.interface_id, call.method_id, call.params, call.publisher.And(who.by),

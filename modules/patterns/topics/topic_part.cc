@@ -10,6 +10,7 @@
 #include "troupe/actors/module_context.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_waits.h"
+#include "troupe/patterns/topics/topic_wills.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -44,6 +45,7 @@ void TopicPart::End(const TopicSubscriber& subscriber, const char* why) {
       {{"topic", actor.Name()},
        {"subscriber", actor.self.worker.NameOf(subscribers().WhoIs(subscriber).id)},
        {"why", why}});
+  RevokeWillFor(actor, subscribers().WhoIs(subscriber).id);
   subscribers().Remove(subscriber);
 }
 
@@ -145,8 +147,9 @@ void TopicPart::TakeBack(schema::TopicSurvivors::Reader survivors) {
                         .owner = survivor.getOwner(),
                         .next = 1,
                         .gap = survivor.getMissed(),
-                        .missed = survivor.getMissed()};
+                        .missed = survivor.getMissed() % TopicSubscriber::kGapOfLoss};
     subscribers().Add(who, one);
+    LeaveWillFor(actor, who, one);
   }
   subscribers().DeliverAt(WakeTime::AtOnce());
 }

@@ -20,6 +20,9 @@
 namespace troupe {
 
 struct TopicSubscriber {  // The bytes of the small row.
+  // A bit of `gap`: the topic was lost, perhaps with messages that nobody has counted.
+  static constexpr uint64_t kGapOfLoss = uint64_t{1} << 62;
+
   uint32_t slot = 0;
   uint16_t may_hold = true;   // It may slow the publishers, so that it misses nothing.
   uint16_t on_trial = false;  // A client has subscribed it, and it has not accepted a message yet.

@@ -148,6 +148,12 @@ Task<void> TransactionRun::Run() {
       auto commit = origin_->Commit();
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
+        // A commit that is not repeated after a loss (C23) has left all locks in place.
+        if (ErrorCodeOf(reply.error()) == ErrorCode::kStateLost &&
+            reply.error().getType() == kj::Exception::Type::FAILED) {
+          auto released = origin_->Release();
+          co_await released;
+        }
         stage_ = Stage::kOver;
         co_await Fail(WithPrefix(kNotKnown, reply.error()));
       }

@@ -8,6 +8,7 @@
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/dead_compensation.h"
 #include "troupe/workflows/run/marker_board.h"
@@ -51,6 +52,25 @@ std::optional<std::pair<CallNote, std::string>> ReadNote(std::string_view in) {
 
 std::string NameOfWorkflow(const std::string& id) {
   return absl::StrCat("workflow \"", absl::Utf8SafeCEscape(id), "\"");
+}
+
+// If the actor is only in memory, the shard of each waiter keeps an outcome for the case that the
+// actor is lost (C24).
+void LeaveWillForWaiter(ActorParts& actor, const Waiter& waiter) {
+  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.shard_id())) return;
+  const kj::Exception lost =
+      Failed("StateLost: the awaited workflow was lost with its shard, and may be half done",
+             ErrorCode::kStateLost);
+  const Will will{
+      .name = HashedId(waiter.note).lo,
+      .method = kOutcomeMethod,
+      .params = PackBytes(recorded::Encode(OutcomeLetter(waiter.note, true, EncodeError(lost))))};
+  actor.kept.TellPart(waiter.actor, kWillMethod, will.Encode());
+}
+
+void RevokeWillForWaiter(ActorParts& actor, const Waiter& waiter) {
+  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.shard_id())) return;
+  actor.kept.TellPart(waiter.actor, kWillMethod, Will{.name = HashedId(waiter.note).lo}.Encode());
 }
 
 DeadLetter DeadLetterOfActor(const ActorId& actor, DeadCompensation dead) {
@@ -137,6 +157,7 @@ void WorkflowPart::TellWaiters(const std::string& id, Record& record, const Inpu
   for (const Waiter& waiter : histories.TakeWaiters(id, record)) {
     const OutcomeLetter letter(waiter.note, outcome.kind == Input::Kind::kError, outcome.value);
     actor.kept.TellPart(waiter.actor, kOutcomeMethod, PackBytes(recorded::Encode(letter)));
+    RevokeWillForWaiter(actor, waiter);
   }
 }
 
@@ -446,8 +467,11 @@ CallOutcome WorkflowPart::AddWaiter(const std::string& id, Record& record,
   if (record.waiters % kWaitersBetweenSweeps == 0) {
     for (const Waiter& waiter : histories.TakeWaiters(id, record)) {
       const CallNote old = ReadNote(waiter.note).value().first;
-      if (old.run != note->first.run || old.generation >= note->first.generation)
+      if (old.run != note->first.run || old.generation >= note->first.generation) {
         histories.AddWaiter(id, record, waiter);
+      } else {
+        RevokeWillForWaiter(actor, waiter);
+      }
     }
   }
   if (record.waiters >= kWaitersMax) {
@@ -456,9 +480,10 @@ CallOutcome WorkflowPart::AddWaiter(const std::string& id, Record& record,
         absl::StrCat("more than ", kWaitersMax, " steps await a workflow of ", actor.Name()),
         ErrorCode::kEnded);
   }
-  histories.AddWaiter(id, record,
-                      {ToldCall(call.header().id)->caller, std::string(NoteOfLetter(call))});
+  const Waiter waiter{ToldCall(call.header().id)->caller, std::string(NoteOfLetter(call))};
+  histories.AddWaiter(id, record, waiter);
   histories.Write(id, record);
+  LeaveWillForWaiter(actor, waiter);
   return Failed("its outcome will follow", kWorkflowRunning);
 }
 
