@@ -19,12 +19,15 @@ constexpr size_t kExpiredAtOnce = 64;  // Each takes some microseconds.
 Expiry::Expiry(WorkerSelf& self, LocalShards& local_shards)
     : self_(self), local_shards_(local_shards) {
   for (const auto& [id, type] : self.registry.types()) {
-    if (type.options.expire_after) next_walks_[id] = absl::InfinitePast();
+    if (!type.options.expire_after) continue;
+    next_walks_[id] = absl::InfinitePast();
+    gaps_.try_emplace(id, id, *type.options.expire_after);
   }
 }
 
 void Expiry::Tick(absl::Time now) {
-  if (next_walks_.empty()) return;
+  if (next_walks_.empty() || self_.map == nullptr) return;
+  for (auto& [type, gaps] : gaps_) gaps.Tick(now, *self_.map, local_shards_);
   if (!ClusterClock::Of(self_.host).MayExpire()) {
     // Each type gets a walk as soon as the time is certain again.
     for (auto& [type, next] : next_walks_) {
@@ -66,8 +69,12 @@ kj::Promise<std::optional<ActorId>> Expiry::Step(const ActorType& type, LocalSha
 std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
                                       const IdRange& range) {
   if (!shard.MayChange() || !ClusterClock::Of(self_.host).MayExpire()) return std::nullopt;
-  // The stored time of the last call may be too early by the pause between walks, and a sixteenth.
-  const absl::Time too_old = shard.WallNow() - *type.options.expire_after * 9 / 8;
+  // The stored time of the last call may be too early by the pause between walks, a sixteenth, and
+  // a short gap. After a longer gap, each actor may have been read until its end.
+  WriteGaps& gaps = gaps_.at(type.id);
+  const absl::Time last_use_unstored = gaps.LastEnd(shard);
+  const absl::Time too_old =
+      shard.WallNow() - *type.options.expire_after * 9 / 8 - gaps.tolerated();
   const Restoration restoration = Restoration::Of(*self_.map);
   std::optional<ActorId> next;
   if (range.end.type == type.id) next = range.end;
@@ -83,8 +90,8 @@ std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
     if (Activation* active = shard.activations().Find(id)) {
       active->NoteUse();
     } else if (SizeOfRow(stored.state) > 0 &&
-               (!dated || restoration.LastUse(books.used) < too_old) && !books.MustRun() &&
-               books.agenda.wake.never()) {
+               (!dated || std::max(restoration.LastUse(books.used), last_use_unstored) < too_old) &&
+               !books.MustRun() && books.agenda.wake.never()) {
       (dated ? expired : undated).push_back(id);
     }
     return true;

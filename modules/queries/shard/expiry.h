@@ -9,6 +9,7 @@
 
 #include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_self.h"
+#include "troupe/queries/shard/write_gaps.h"
 
 namespace troupe {
 
@@ -26,6 +27,7 @@ class Expiry {
   WorkerSelf& self_;
   LocalShards& local_shards_;
   std::map<uint64_t, absl::Time> next_walks_;  // By type. Infinite while a walk runs.
+  std::map<uint64_t, WriteGaps> gaps_;         // By type.
 };
 
 }  // namespace troupe

@@ -46,6 +46,42 @@ TEST_P(ExpiryTest, ReadsKeepAnActorAndFailoversDoNot) {
   EXPECT_THAT(AllKeys(), ElementsAre("1"));
 }
 
+TEST_P(ExpiryTest, ReadsThatCannotBeStoredKeepAnActor) {
+  Begin({.idle_timeout = absl::Seconds(1), .durable = true, .expire_after = kLife}, /*shards=*/1);
+  const std::vector<std::string> nodes = cluster_->names();
+  for (const bool restarts : {false, true}) {
+    Place("", 2);
+    cluster_->Run(absl::Seconds(1));
+    for (const auto& node : nodes) cluster_->world().disk(node).Set(SimDiskFault::kLow);
+    for (int i = 0; i < 7; ++i) {
+      cluster_->Run(kLife / 8);
+      ASSERT_EQ(cluster_->Await(DocketAt("1").Total()), 1);
+    }
+    cluster_->Run(absl::Seconds(3));  // The actor leaves the memory, and with it its last use.
+    for (const auto& node : nodes) {
+      if (restarts) cluster_->Kill(node, SimDiskAfter::kKeep);
+    }
+    for (const auto& node : nodes) {
+      cluster_->world().disk(node).Clear(SimDiskFault::kLow);
+      if (restarts) cluster_->Restart(node);
+    }
+    cluster_->Run(kLife - absl::Seconds(4));
+    EXPECT_EQ(Count({.where = "total = 1"}), 1u) << restarts;
+    cluster_->Run(kLife / 2);
+    EXPECT_EQ(Count(), 0u) << restarts;
+  }
+}
+
+TEST_P(ExpiryTest, AShortFailoverPutsOffNoExpiry) {
+  constexpr absl::Duration kLong = absl::Minutes(10);
+  Begin({.expire_after = kLong}, /*shards=*/1);
+  Place("", 1);
+  cluster_->Run(kLong * 3 / 4);
+  Replace(cluster_->PrimaryOf(DocketId("0")));
+  cluster_->Run(kLong / 2);
+  EXPECT_EQ(Count(), 0u);
+}
+
 TEST_P(ExpiryTest, AnActorWithWorkStays) {
   Begin({.expire_after = kLife});
   Place("", 2);
