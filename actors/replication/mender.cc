@@ -18,6 +18,7 @@ bool Mender::IsElectable(ReplicaId id) const {
 ReplicaSet Mender::Awaited() const {
   const ShardEntry& entry = replica_.view.entry;
   ReplicaSet all = Union(Union(entry.isr, entry.elr), Union(entry.learners, entry.reserved));
+  all = Difference(all, entry.forked);  // They have another history (P3.34).
   std::erase_if(all, [this](ReplicaId id) {
     const auto source = sources_.find(id);
     return id == replica_.self || (source != sources_.end() && source->second.used);

@@ -185,8 +185,8 @@ TEST(Mender, MakesTheTrueStateIfEachBatchIsWholeSomewhereAndNeverAWrongOne) {
     for (ReplicaId id = 1; id <= 3; ++id) {
       ReplicaState& replica = *replicas.emplace_back(
           std::make_unique<ReplicaState>(0, id, ReplicaOptions{.durable = true}));
-      replica.view.entry = {.epoch = 2, .primary = 1, .isr = {1, 2, 3}};
-      replica.view.alive = {1, 2, 3};
+      replica.view.entry.epoch = 2;
+      replica.view.entry.isr = replica.view.alive = {1, 2, 3};
       DamagedDisk disk(batches, random);
       disk.Restore(replica);
       whole_batches.merge(disk.whole_batches);

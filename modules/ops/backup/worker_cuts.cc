@@ -25,6 +25,14 @@ kj::Exception CutIsGone(ShardId shard) {
       "shard ", shard, " has moved during the backup, or its node has run out of memory"));
 }
 
+void ListMemoryOnlyTypes(const Registry& registry, wire::ExportAnswer::Builder out) {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, type] : registry.types()) {
+    if (type.options.memory_only) ids.push_back(id);
+  }
+  out.setMemoryOnly(kj::arrayPtr(ids.data(), ids.size()));
+}
+
 // The store has all entries before `end`.
 Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId end) {
   std::string page;
@@ -72,6 +80,7 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
             "shard ", shard.replica().shard(),
             " has records that are damaged on all replicas: run `troupe salvage` first")));
       }
+      ListMemoryOnlyTypes(self_.registry, out);
       out.setNode(self_.introduction.boot);
       out.setWorker(static_cast<uint32_t>(self_.options.index));
       return shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
