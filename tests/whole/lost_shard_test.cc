@@ -105,7 +105,7 @@ class LostShardTest : public RecoveryFixture {
     Recover();
   }
   Task<uint64_t> PayOut(const std::string& way, const std::string& box = "box") {
-    return client_->Get<Till>("till").WithIdempotencyKey("for " + box).PayOut(way, box);
+    return client_->Get<Till>("till").WithIdempotencyKey("for " + box)->PayOut(way, box);
   }
   std::string TryPayOut(const std::string& way) {
     return ErrorOf(PayOut(way).AsPromise().ignoreResult());
