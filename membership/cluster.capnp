@@ -269,8 +269,12 @@ struct Command $Codec.type("Command") {
     setMemo @20 :SetMemo;
     reportFork @21 :Learner;
     settleFork @22 :SettleFork;
+    skipVersions @23 :SkipVersions;
   }
 
+  struct SkipVersions $Codec.type("SkipVersions") {
+    above @0 :UInt64;
+  }
   struct SettleFork $Codec.type("SettleFork") {
     shard @0 :UInt32;
     settled @1 :UInt64;

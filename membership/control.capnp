@@ -63,8 +63,8 @@ interface Peer {
   clock @7 () -> ClockAnswer;
   # Asks what time it is. From the answers, the caller finds the cluster's time (P9).
 
-  standing @8 () -> Cluster.MapStanding;
-  # Lets the caller find out whether the two nodes' cluster maps have forked (P2.16).
+  standing @8 Cluster.MapStanding -> Cluster.MapStanding;
+  # Lets both nodes find out whether their cluster maps have forked, and which one wins (P2.16).
 }
 
 interface Operator {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "connection.h"
 #include "operator_command.h"
@@ -31,6 +32,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kRefusedShown = 10;
+constexpr int kExitIncomplete = 3;  // The backup is stored and can be restored, but is not whole.
 constexpr const char* kPipePath = "-";
 constexpr auto kLookAtUploadEvery = 50 * kj::MILLISECONDS;
 
@@ -78,6 +80,13 @@ std::string MadeAt(const BackupInfo& info) {
   return absl::FormatTime("made at %F %T UTC", info.made_at, absl::UTCTimeZone());
 }
 
+// Returns the exit code.
+int WarnIfIncomplete(const BackupInfo& info) {
+  if (info.lacks.empty()) return 0;
+  PrintError("warning: the backup is incomplete: " + info.lacks);
+  return kExitIncomplete;
+}
+
 // Reads the whole backup, and says what it has.
 void Verify(const BackupOnDisk& stored, const BlobSupport& support, Progress& progress) {
   progress.Begin("checking actors");
@@ -85,10 +94,11 @@ void Verify(const BackupOnDisk& stored, const BlobSupport& support, Progress& pr
   const auto calls = std::ranges::count_if(contents.letters, &OpenLetter::is_call);
   const BlobSum blobs = support.Verify(stored, progress);
   progress.End();
-  std::cout << stored.file->path() << " is whole: " << contents.actors << " actors, " << calls
-            << " calls under way, " << blobs.blobs << " blobs, "
-            << Megabytes(contents.bytes + blobs.bytes) << ", " << MadeAt(stored.backup.info)
-            << std::endl;
+  std::cout << stored.file->path()
+            << (stored.backup.info.lacks.empty() ? " is whole: " : " is incomplete: ")
+            << contents.actors << " actors, " << calls << " calls under way, " << blobs.blobs
+            << " blobs, " << Megabytes(contents.bytes + blobs.bytes) << ", "
+            << MadeAt(stored.backup.info) << std::endl;
 }
 
 // ---- Backing up
@@ -117,6 +127,16 @@ Exported Export(Connection& connection, ExportOptions options, BackupSink& sink,
   ClusterExport exporting(connection.client, sink, std::move(options));
   out.info = exporting.Run().Wait(connection.wait_scope());
   progress.End();
+  if (const std::string lacks = blobs.lacks(); !lacks.empty())
+    absl::StrAppend(&out.info.lacks, out.info.lacks.empty() ? "" : "; ", lacks);
+  std::vector<std::string> left_out;
+  for (const HostedType& type : ClientAccess(connection.client).map()->types) {
+    if (exporting.left_out().contains(type.id)) left_out.push_back(type.name);
+  }
+  if (!left_out.empty()) {
+    std::cerr << "left out the memory-only types " << Printable(absl::StrJoin(left_out, ", "))
+              << "; --with-memory-only includes them" << std::endl;
+  }
   return out;
 }
 
@@ -158,11 +178,17 @@ int BackUpToDirectory(const BackupRequest& request, const BlobSupport& support) 
   if (!writer->trouble().empty())
     PrintError("warning: this backup is a full one, because the last cannot be restored: " +
                writer->trouble());
-  const auto blobs = support.CopierTo(request.path, connection.client, progress);
+  const auto blobs =
+      support.CopierTo(request.path, writer->earlier_blobs(), connection.client, progress);
   const BackupInfo info = Export(connection, request.options, *writer, *blobs, progress).info;
   const std::string file = writer->Finish(info, blobs->copied());
   std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
   offload([&] { Verify(BackupOnDisk::Open(file), support, progress); });
+  if (!info.lacks.empty()) {
+    if (request.keep > 0)
+      std::cout << "deleted no old backups, because this one is incomplete" << std::endl;
+    return WarnIfIncomplete(info);
+  }
   if (!request.temporary) RecordBackup(connection, info);
   if (request.keep > 0)
     PruneBackups(*writer, request.path, static_cast<size_t>(request.keep), support);
@@ -213,12 +239,12 @@ int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
           absl::StrCat("the backup is not stored, because ", name, " ", HowItEnded(status)));
   }
   progress.End();
-  if (!request.temporary) RecordBackup(connection, info);
+  if (!request.temporary && info.lacks.empty()) RecordBackup(connection, info);
   (uploads ? std::cout : std::cerr)
       << "wrote a full backup to " << name << ": " << actors << " actors, "
       << support.Sum(blobs->copied().list).blobs << " blobs, " << Megabytes(stream->size()) << ", "
       << MadeAt(info) << std::endl;
-  return 0;
+  return WarnIfIncomplete(info);
 }
 
 // ---- Restoring
@@ -342,6 +368,7 @@ int Restore(const RestoreRequest& request, const BlobSupport& support, const Wor
   progress.Begin("checking actors");
   ClusterRestore restore(connection.client, backup, std::move(options));
   RefuseWrongBackup(connection, request, stored, restore);
+  WarnIfIncomplete(stored.backup.info);
   if (only.empty()) support.Verify(stored, progress);
   restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
@@ -412,18 +439,21 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   BackupRequest request;
   BackupSource source;
   bool verify = false;
+  bool with_memory_only = false;
   int hold_ms = static_cast<int>(absl::ToInt64Milliseconds(request.options.hold_limit));
   int patience_seconds = static_cast<int>(absl::ToInt64Seconds(request.options.patience));
   Flags flags = FlagsWithPath("backup", request.cluster, source);
   flags.Switch("verify", verify, "Reads and checks a backup, and needs no cluster.");
   flags.Switch("full", request.full, "Stores everything, and not only what has changed.");
+  flags.Switch("with-memory-only", with_memory_only,
+               "Also stores the actors of the types that are marked memory_only.");
   flags.Switch(
       "temporary", request.temporary,
       "The backup will not be kept, as one for --check-backup. So it does not count as the "
       "cluster's last backup, and silences no alert.");
   flags.Number("keep", request.keep, {0, 1'000'000},
                "Once the new backup is checked, deletes all but so many of the newest, and the "
-               "files that these need. 0 keeps all.");
+               "files that these need. 0 keeps all. An incomplete backup deletes nothing.");
   flags.Add({"pipe-to", "COMMAND", "", "a program and its arguments, separated by spaces",
              "Writes a full backup to the standard input of this program, such as `rclone rcat "
              "store:bucket/name`. The backup counts only if the program succeeds."},
@@ -441,9 +471,11 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   if (!read.ok()) return RefuseArguments(read);
   if (verify) {
     Progress progress;
-    Verify(OpenBackup(source, progress), support, progress);
-    return 0;
+    const BackupOnDisk stored = OpenBackup(source, progress);
+    Verify(stored, support, progress);
+    return WarnIfIncomplete(stored.backup.info);
   }
+  request.options.without_memory_only = !with_memory_only;
   request.options.hold_limit = absl::Milliseconds(hold_ms);
   request.options.patience = absl::Seconds(patience_seconds);
   const bool pipes = request.path.empty() || request.path == kPipePath;

@@ -38,7 +38,7 @@ class RefusingCopier final : public BlobCopier {
 
 class NoBlobs final : public BlobSupport {
  public:
-  std::unique_ptr<BlobCopier> CopierTo(const std::string&, Client& client,
+  std::unique_ptr<BlobCopier> CopierTo(const std::string&, std::string_view, Client& client,
                                        Progress&) const override {
     return std::make_unique<RefusingCopier>(client);
   }

@@ -33,7 +33,8 @@ class BlobCopier {
   // already.
   virtual Task<void> Hold() = 0;
   virtual Task<void> Copy() = 0;
-  virtual StoredBlobs copied() const = 0;  // The caller stores this in the backup.
+  virtual StoredBlobs copied() const = 0;           // The caller stores this in the backup.
+  virtual std::string lacks() const { return ""; }  // For BackupInfo::lacks.
 };
 
 struct BlobSum {
@@ -45,8 +46,9 @@ class BlobSupport {
  public:
   virtual ~BlobSupport() = default;
 
-  // The references must outlive the copier.
-  virtual std::unique_ptr<BlobCopier> CopierTo(const std::string& directory, Client& client,
+  // The references must outlive the copier. `earlier` is the list of the directory's last backup.
+  virtual std::unique_ptr<BlobCopier> CopierTo(const std::string& directory,
+                                               std::string_view earlier, Client& client,
                                                Progress& progress) const = 0;
   virtual std::unique_ptr<BlobCopier> CopierTo(BackupStream& stream, Client& client,
                                                Progress& progress) const = 0;

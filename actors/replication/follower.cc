@@ -38,7 +38,6 @@ bool Follower::OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out) 
   // A replica takes batches only from the primary of the newest epoch that it knows (P3.2).
   TROUPE_INVARIANT(head.epoch == replica_.promised, head.epoch, replica_.promised);
   if (head.epoch > epoch_) EnterEpoch(head.epoch, batch.primary);
-  if (replica_.on_disk()) TakeMark(head.mark);  // So that the batch takes it to the disk.
   const bool applied = Receive(now, batch);
   TakeMark(head.mark);
   // The answer to the frame can speak for this replica only if the primary is right about it.
@@ -105,7 +104,8 @@ void Follower::SendReport(const ReplicaMessage& message, const std::vector<Repor
 
 // Returns true if the batch is now applied, and was not before.
 bool Follower::Receive(absl::Time now, const Batch& batch) {
-  if (replica_.DiskIsFull()) return false;  // The primary will send the batch again.
+  if (replica_.DiskIsFull()) return false;            // The primary will send the batch again.
+  if (replica_.on_disk()) TakeMark(batch.head.mark);  // So that the batch takes it to the disk.
   const uint64_t seq = batch.head.seq;
   bool reconciliation = mode_ == Mode::kReported && seq == 1;
   bool next = mode_ == Mode::kSynced && seq == seq_ + 1 + put_off_.size();

@@ -62,6 +62,7 @@ struct Peer {
   void BeginReport(uint64_t number, ReportRequest::Scope wanted) {
     scope = wanted;
     stage = Stage::kReporting;
+    lost = false;
     request = number;
     report.Begin(request);
     feed.reset();

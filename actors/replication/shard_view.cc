@@ -1,4 +1,5 @@
 #include "troupe/actors/replication/shard_view.h"
+#include "troupe/actors/state/replica_mutations.h"
 
 #include <algorithm>
 
@@ -44,7 +45,8 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
   view.lacks_replica =
       (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
       entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
-  view.keeps_forks = state.format_level >= kLevelOfForks && state.IsDurable(shard);
+  view.keeps_forks =
+      state.format_level >= kLevelOfForks && state.IsDurable(shard) && !Mutated(kForkOverwritten);
   view.keeps_losses = state.format_level >= kLevelOfMending;
   view.self_up = state.IsAlive(self);
   return view;

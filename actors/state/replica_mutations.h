@@ -20,6 +20,8 @@ inline constexpr Mutation kNoUnion{"no_union", "P3.6"};
 inline constexpr Mutation kGrowBeforeTail{"grow_before_tail", "P3.8"};
 // A learner keeps actor states that are newer than those of the primary.
 inline constexpr Mutation kNoRestamp{"no_restamp", "P3.8"};
+// A replica with another history is overwritten like any learner.
+inline constexpr Mutation kForkOverwritten{"fork_overwritten", "P3.34"};
 // A new primary adds replicas to the in-sync set before the leases of earlier primaries have ended.
 inline constexpr Mutation kGrowInLeaseWait{"grow_in_lease_wait", "P3.9"};
 // A primary that is elected again does not compare its data with the other replicas.

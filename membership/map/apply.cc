@@ -68,6 +68,7 @@ class MapChange {
   Result operator()(const SetMemo& c);
   Result operator()(const ReportFork& c);
   Result operator()(const SettleFork& c);
+  Result operator()(const SkipVersions& c);
 
   // Returns the process that the command has proven dead, or 0. Its leases are void (P4.3).
   Boot no_wait() const { return no_wait_; }
@@ -771,6 +772,15 @@ Result MapChange::operator()(const RaiseLevel& c) {
   if (c.level <= after_.format_level) return Effect::kAlreadySo;
   if (absl::Status s = CheckMembersKnowLevel(after_, c.level); !s.ok()) return s;
   after_.format_level = c.level;
+  return Effect::kChanged;
+}
+
+Result MapChange::operator()(const SkipVersions& c) {
+  constexpr uint64_t kSkippedMax = 1 << 24;  // Far below the leap of a recovery (P2.12).
+  if (after_.version > c.above) return Effect::kAlreadySo;
+  if (after_.format_level < kLevelOfForks || c.above - after_.version > kSkippedMax)
+    return Refused("the cluster map cannot skip to version ", c.above);
+  after_.version = c.above;
   return Effect::kChanged;
 }
 

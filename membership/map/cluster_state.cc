@@ -196,6 +196,9 @@ struct Describer {
   std::string operator()(const SettleFork& c) const {
     return absl::StrCat("SettleFork shard ", c.shard, " for replica ", c.keep);
   }
+  std::string operator()(const SkipVersions& c) const {
+    return absl::StrCat("SkipVersions to above ", c.above);
+  }
   std::string operator()(const SetPendingVoters& c) const {
     return absl::StrCat("SetPendingVoters ", ListVoters(c.from), " to ", ListVoters(c.to));
   }

@@ -186,7 +186,7 @@ struct JoinRecord {
 };
 
 struct ClusterState {
-  uint64_t version = 0;       // Rises by one with every applied command. 0 if there is no map yet.
+  uint64_t version = 0;       // Rises with every applied command. 0 if there is no map yet.
   uint64_t generation = 1;    // Rises with `troupe recover --node`. Nodes ignore older generations.
   uint32_t format_level = 1;  // Which formats the nodes may write (format_level.h).
   Id128 cluster;
@@ -453,12 +453,20 @@ struct SettleFork {
   ReplicaId keep = 0;  // One of the forked replicas, or 0 for the shard's present history.
   friend bool operator==(const SettleFork&, const SettleFork&) = default;
 };
+
+// Raises the map's version above that of a forked map which has lost, so that the clients with that
+// map take this one (P2.16).
+struct SkipVersions {
+  uint64_t above = 0;
+  friend bool operator==(const SkipVersions&, const SkipVersions&) = default;
+};
 inline constexpr uint32_t kLevelOfForks = 2;
 
-using Command = std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner,
-                             MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
-                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode, AddOutline,
-                             EndGrace, ReportDisk, RaiseLevel, SetMemo, ReportFork, SettleFork>;
+using Command =
+    std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
+                 Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
+                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk, RaiseLevel, SetMemo,
+                 ReportFork, SettleFork, SkipVersions>;
 
 // One of the nodes that create a new cluster together.
 struct Founder {

@@ -256,7 +256,8 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       crashes(self, maps, shell, evidence, announcer),
       join_check(self, links, maps, evidence),
       stranded(self, links, gossip, maps, shell, evidence),
-      forks(self, links, maps, announcer, [this] { return self.boot != 0 && !stranded.now(); }),
+      forks(self, links, maps, shell, announcer,
+            [this] { return self.boot != 0 && !stranded.now(); }),
       operator_service(self, links, gossip, maps, shell,
                        static_cast<OperatorService::Owner&>(*this)),
       joiner(self, links, gossip, maps, shell, announcer, static_cast<Joiner::Owner&>(*this)),
@@ -449,7 +450,7 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
     return kj::READY_NOW;
   }
   kj::Promise<void> standing(StandingContext call) override {
-    node().forks.Answer(call.getResults());
+    node().forks.Answer(call.getParams(), call.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> clock(ClockContext call) override {

@@ -24,7 +24,7 @@ struct ExportRequest {
   cut @0 :UInt64;  # Random, and new for each attempt.
   union {
     prepare @1 :Void;
-    # To each shard. Answered with `node` and `worker`.
+    # To each shard. Answered with `node`, `worker` and `memoryOnly`.
     hold @2 :UInt32;
     # To one shard of each worker. All its primaries make their cuts, and then let nothing new leave
     # for at most so many milliseconds. Answered with `shards`.
@@ -51,6 +51,7 @@ struct ExportAnswer {
   formatLevel @7 :UInt32;                # Likewise. Nothing that the shard stores has a higher one.
   restoration @8 :Data;                  # Likewise. See membership/map/restoration.h.
   nowMs @9 :Int64;                       # The cluster's time, since 1970.
+  memoryOnly @10 :List(UInt64);          # The node's types that are marked `memory_only`.
 
   struct CutShard {
     shard @0 :UInt32;
@@ -121,6 +122,7 @@ struct BackupManifest {
   blobs @6 :Data;  # Their list. Only the command `troupe` reads it.
   blobOffsets @7 :List(UInt64);  # Where each begins in this file. Empty if they have their own files.
   restoration @8 :Data;  # Of its cluster, from format level 2 on. Says whether that is a copy.
+  lacks @9 :Text;  # Empty if the backup is whole. Otherwise what it lacks, or may lack.
 
   struct Shard {
     shard @0 :UInt32;

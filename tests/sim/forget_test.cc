@@ -178,7 +178,9 @@ TEST_P(ForgetTest, AnOperatorMakesTwoOfThreeAndTheThirdMayReturn) {
   Dies("c");
   EXPECT_THAT(Remove("a", "x"), HasSubstr("has no node named \"x\"; nodes that are down: c"));
   cluster_->Run(absl::Seconds(2));
-  EXPECT_EQ(Remove("b", "c"), "");
+  EXPECT_THAT(Remove("b", "c"), HasSubstr("min_isr falls to 1: a single replica may then answer"));
+  EXPECT_EQ(cluster_->NewestMap()->voters.size(), 3u);
+  EXPECT_EQ(Remove("b", "c", true), "");
   EXPECT_EQ(StateOf("c"), NodeState::kLeft);
   EXPECT_EQ(cluster_->NewestMap()->voters.size(), 1u);
   EXPECT_EQ(cluster_->NewestMap()->min_isr(0), 1u);

@@ -82,7 +82,7 @@ kill -9 "$(<n3.pid)"
 troupe files get large - | cmp - large
 until_true says "all actors are served" status
 says "without n3 (not reached)" doctor
-until_true troupe remove-node n3
+until_true troupe remove-node n3 --yes
 
 at=127.0.0.1:7200
 forward 7200 7104

@@ -53,7 +53,8 @@ grep 'no node can be missed now.*n3' "$work/refused"
 
 status() { "$command" status --nodes "$seeds"; }
 [[ $(status) == *'`troupe remove-node n3`'* ]]
-for _ in {1..50}; do ! "$command" remove-node n3 --nodes "$seeds" || break; sleep 0.1; done
+! "$command" remove-node n3 --nodes "$seeds" || exit 1  # A single replica would answer calls.
+for _ in {1..50}; do ! "$command" remove-node n3 --yes --nodes "$seeds" || break; sleep 0.1; done
 [[ $(status) != *'n3 is down'* ]]
 
 # One of the two that are left has the only vote. Without it, the cluster is in a bad state.

@@ -16,9 +16,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "kj/io.h"
 #include "node/jobs.capnp.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_backup.h"
 #include "troupe/rpc/status.h"
 
@@ -182,25 +184,29 @@ Task<void> RestoreBlob(BlobAccess& access, BlobPlace place, BlobInfo info) {
 // Copies into a directory, or else into a stream.
 class ClusterCopier final : public BlobCopier {
  public:
-  ClusterCopier(Client& client, Progress& progress, std::string directory)
-      : client_(client), progress_(progress), directory_(std::move(directory)) {}
+  ClusterCopier(Client& client, Progress& progress, std::string directory, std::string_view earlier)
+      : client_(client), progress_(progress), directory_(std::move(directory)), earlier_(earlier) {}
   ClusterCopier(Client& client, Progress& progress, BackupStream& stream)
       : client_(client), progress_(progress), stream_(&stream) {}
 
   Task<void> Hold() override;
   Task<void> Copy() override;
   StoredBlobs copied() const override { return copied_; }
+  std::string lacks() const override { return lacks_; }
 
  private:
+  Task<void> MakeUpForNodesDown(std::vector<BlobInfo>& blobs);
   Task<void> AddToStream(Blob blob);
 
   Client& client_;
   Progress& progress_;
   const std::string directory_;
+  const std::string earlier_;  // The list of the last backup in the directory.
   BackupStream* const stream_ = nullptr;
   std::unique_ptr<BlobBackup> backup_;
   std::map<Id128, uint64_t> offsets_;  // Of the blobs that are in the stream.
   StoredBlobs copied_;
+  std::string lacks_;
 };
 
 Task<void> ClusterCopier::Hold() {
@@ -211,11 +217,28 @@ Task<void> ClusterCopier::Hold() {
   backup_ = std::make_unique<BlobBackup>(client_);
   auto holding = backup_->Hold();
   co_await holding;
-  for (const std::string& node : backup_->NodesDown()) {
-    std::cerr << "troupe: warning: node " << node
-              << " is down, so the backup lacks the blobs of which no running node has a replica"
-              << std::endl;
+}
+
+// Nobody can list the blobs of nodes that are down, or tell them from erased ones. So the backup
+// keeps those of the last one. It may still lack newer blobs, if all replicas of one fit on these
+// nodes.
+Task<void> ClusterCopier::MakeUpForNodesDown(std::vector<BlobInfo>& blobs) {
+  const std::vector<std::string> down = backup_->NodesDown();
+  lacks_.clear();
+  if (down.empty()) co_return;
+  std::set<Id128> listed;
+  for (const BlobInfo& info : blobs) listed.insert(info.blob.id);
+  const std::vector<BlobInfo> earlier = ReadBlobList(earlier_);
+  for (const BlobInfo& info : earlier) {
+    if (listed.contains(info.blob.id)) continue;
+    auto checking = CheckBlobFile(ClientAccess(client_).host(), {directory_}, info.blob);
+    if (const bool intact = co_await checking; intact) blobs.push_back(info);
   }
+  auto fewest = static_cast<uint32_t>(PutOptions().replicas);
+  for (const BlobInfo& info : blobs) fewest = std::min(fewest, info.replicas);
+  if (down.size() < fewest) co_return;
+  lacks_ = absl::StrCat("it may lack blobs whose replicas are all on ", absl::StrJoin(down, ", "),
+                        down.size() == 1 ? ", which was down" : ", which were down");
 }
 
 Task<void> ClusterCopier::Copy() {
@@ -236,6 +259,8 @@ Task<void> ClusterCopier::Copy() {
   co_await alone;
   auto releasing = backup_->Release();
   co_await releasing;
+  auto making_up = MakeUpForNodesDown(blobs);
+  co_await making_up;
   if (blobs.empty()) co_return;
   copied_.list.assign(reinterpret_cast<const char*>(blobs.data()), blobs.size() * sizeof(BlobInfo));
   if (stream_ != nullptr) {
@@ -261,9 +286,9 @@ Task<void> ClusterCopier::AddToStream(Blob blob) {
 
 class ComputeBlobs final : public BlobSupport {
  public:
-  std::unique_ptr<BlobCopier> CopierTo(const std::string& directory, Client& client,
-                                       Progress& progress) const override {
-    return std::make_unique<ClusterCopier>(client, progress, directory);
+  std::unique_ptr<BlobCopier> CopierTo(const std::string& directory, std::string_view earlier,
+                                       Client& client, Progress& progress) const override {
+    return std::make_unique<ClusterCopier>(client, progress, directory, earlier);
   }
   std::unique_ptr<BlobCopier> CopierTo(BackupStream& stream, Client& client,
                                        Progress& progress) const override {

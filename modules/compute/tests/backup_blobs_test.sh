@@ -75,8 +75,22 @@ touch "$work/blocked/blobs"
 fails_with "cannot write the blobs to" as admin backup "$work/blocked"
 
 { kill -9 "${pids[2]}" && wait "${pids[2]}"; } 2>/dev/null || true
-as admin backup "$work/degraded" 2>"$work/said"
-says "node n3 is down, so the backup lacks the blobs of which no running node has a replica"
+as admin backup "$work/degraded" >"$work/said"
+says "is whole"  # Each blob has a second replica.
+
+# With blobs that have one replica, the backup keeps what the directory has, and deletes nothing.
+start 3 --join "$nodes" --expect 3
+ready 3
+for i in {1..20}; do echo "single $i" | files put - "single$i" --replicas 1; done
+as admin backup "$work/singles"
+saved=$(find "$work/singles/blobs" -type f | wc -l)
+{ kill -9 "${pids[-1]}" && wait "${pids[-1]}"; } 2>/dev/null || true
+as admin backup "$work/singles" --full --keep 1 >"$work/said" 2>&1 && code=0 || code=$?
+((code == 3))
+says "it may lack blobs whose replicas are all on n3, which was down"
+says " $saved blobs"
+[[ -e $work/singles/000001-full.backup ]]
+fails_with "the backup is incomplete" "$command" backup --verify "$work/singles"
 
 nodes=127.0.0.1:$((port + 4))
 start 4

@@ -62,6 +62,17 @@ BackupChain OpenChain(const fs::path& newest) {
   return chain;
 }
 
+std::string NewestBlobList(const std::map<uint64_t, fs::path>& files, Id128 cluster) {
+  for (auto at = files.rbegin(); at != files.rend(); ++at) {
+    std::optional<BackupFile> file;
+    if (kj::runCatchingExceptions([&] { file.emplace(at->second); }) != nullptr) continue;
+    const Manifest& manifest = file->manifest();
+    if (manifest.info.cluster == cluster && manifest.blobs.offsets.empty())
+      return manifest.blobs.list;
+  }
+  return "";
+}
+
 bool IsWorthContinuing(const BackupChain& chain) {
   uint64_t bytes = 0;
   for (const auto& file : chain) bytes += file->size();
@@ -125,6 +136,7 @@ BackupWriter::BackupWriter(std::string directory, Id128 cluster, Kind kind)
   if (files.empty()) fs::permissions(directory_, fs::perms::owner_all, error);
   if (files.empty()) return;
   number_ = files.rbegin()->first + 1;
+  earlier_blobs_ = NewestBlobList(files, cluster_);
   if (kind == Kind::kChanges) ChooseBase(files.rbegin()->second);
 }
 

@@ -40,6 +40,8 @@ class BackupWriter final : public BackupEncoder {
 
   // Says which file of the last backup is damaged or missing. Usually empty.
   const std::string& trouble() const { return trouble_; }
+  // The list of blobs of the newest readable backup that this cluster has made here, if any.
+  const std::string& earlier_blobs() const { return earlier_blobs_; }
   void Begin() override;
   // Returns the path of the new file.
   std::string Finish(BackupInfo info, StoredBlobs blobs);
@@ -63,6 +65,7 @@ class BackupWriter final : public BackupEncoder {
   kj::AutoCloseFd lock_;
   uint64_t number_ = 1;
   std::string trouble_;
+  std::string earlier_blobs_;
   kj::AutoCloseFd file_;
   uint64_t size_ = 0;
 };

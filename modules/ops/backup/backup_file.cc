@@ -43,6 +43,7 @@ Manifest DecodeManifest(std::string_view bytes) {
   const auto restoration = Restoration::Decode(TextOf(in.getRestoration()));
   KJ_REQUIRE(restoration.has_value(), "the manifest of the backup is malformed");
   out.info.restoration = *restoration;
+  out.info.lacks = in.getLacks().cStr();
   for (const uint64_t offset : in.getBlobOffsets()) out.blobs.offsets.push_back(offset);
   for (const auto type : in.getTypes()) ReadInto(type, out.info.types.emplace_back());
   for (const auto one : in.getShards()) {
@@ -85,6 +86,7 @@ std::string Manifest::Encode() const {
   WriteId(info.cluster, out->initCluster());
   out->setMadeAt(absl::ToUnixSeconds(info.made_at));
   out->setBlobs(DataOf(blobs.list));
+  if (!info.lacks.empty()) out->setLacks(info.lacks.c_str());
   if (info.restoration != Restoration()) out->setRestoration(DataOf(info.restoration.Encode()));
   out->setBlobOffsets(kj::arrayPtr(blobs.offsets.data(), blobs.offsets.size()));
   auto types = out->initTypes(static_cast<unsigned>(info.types.size()));

@@ -4,8 +4,10 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/map/format_level.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -26,13 +28,50 @@ constexpr absl::Duration kLookAtMapEvery = absl::Milliseconds(100);
 constexpr absl::Duration kQuietMax = absl::Minutes(2);
 
 // Throws if a backup would lack the actors of a type, because no node hosts its shard set.
-void RequireAllTypes(const ClusterState& map, const ShardCalls& calls) {
+void RequireAllTypes(const ClusterState& map, const std::map<ShardId, ActorId>& shards,
+                     const std::set<uint64_t>& left_out) {
   for (const HostedType& type : map.types) {
-    if (type.retired || calls.Has(map.FirstShardOf(map.RoleOfType(type.id)))) continue;
+    if (type.retired || left_out.contains(type.id)) continue;
+    if (shards.contains(map.FirstShardOf(map.RoleOfType(type.id)))) continue;
     Throw(Failed(absl::StrCat(
         "the backup would lack the actors of ", type.name,
         ", which no node hosts: start one that does, or any node with --retire ", type.name)));
   }
+}
+
+// A node with a data directory keeps a type in memory only if that is marked `memory_only` (P1.7).
+// Nodes without one name such types in their answers.
+std::set<uint64_t> MemoryOnlyBesideDisks(const ClusterState& map) {
+  std::set<uint64_t> types;
+  for (const NodeEntry& node : map.nodes) {
+    if (node.storage.IsZero()) continue;
+    for (const uint64_t id : node.types) {
+      if (const HostedType* type = map.FindType(id); type && !type->durable) types.insert(id);
+    }
+  }
+  return types;
+}
+
+// Returns an actor of each shard that can have other types than `left_out`.
+std::map<ShardId, ActorId> AddressesWithout(const std::set<uint64_t>& left_out, ClusterState map) {
+  for (NodeEntry& node : map.nodes)
+    std::erase_if(node.types, [&](uint64_t type) { return left_out.contains(type); });
+  return ShardAddresses(map);
+}
+
+// Returns `page` without the actors of the `types`, their rows, and their calls and answers.
+Updates PageWithout(const std::set<uint64_t>& types, const Updates& page) {
+  std::vector<uint64_t> targets(types.begin(), types.end());
+  targets.push_back(0);  // Answers to clients name no actor, and no restore needs them.
+  std::string out;
+  for (ActorUpdate image : page) {
+    if (types.contains(OwnerOf(image.actor).type)) continue;
+    std::string segment;
+    if (IsShardsOwn(image.actor) && ChannelLog::IsSegment(ActorId(image.actor)))
+      image.books = segment = ChannelLog::WithoutLettersTo(targets, image.books);
+    image.AppendTo(out);
+  }
+  return Updates(std::move(out));
 }
 
 // Returns true if a node has started or stopped, or a shard has got another primary.
@@ -105,9 +144,20 @@ Task<void> ClusterExport::AwaitCalm(SharedMap before, absl::Duration quiet, absl
   }
 }
 
+// Memory-only shards without a primary do not keep the durable actors from being saved.
+void ClusterExport::ChooseShards() {
+  const SharedMap map = ClientAccess(client_).map();
+  if (options_.without_memory_only) left_out_.merge(MemoryOnlyBesideDisks(*map));
+  std::map<ShardId, ActorId> shards = AddressesWithout(left_out_, *map);
+  RequireAllTypes(*map, shards, left_out_);
+  missing_shards_ = std::erase_if(shards, [&map](const auto& shard) {
+    return map->IsOnDisk() && !map->IsDurable(shard.first) && map->shards[shard.first].primary == 0;
+  });
+  calls_.emplace(client_, std::move(shards));
+}
+
 Task<BackupInfo> ClusterExport::Try() {
-  calls_.emplace(client_);
-  RequireAllTypes(*ClientAccess(client_).map(), *calls_);
+  ChooseShards();
   cut_ = ClientAccess(client_).host().RandomId().lo;
   auto beginning = options_.before_cut();
   co_await beginning;
@@ -124,7 +174,8 @@ Task<BackupInfo> ClusterExport::Try() {
 // All shards keep the time, so that it outlives any of them. A shard that takes no changes, as on a
 // full disk, does not matter then.
 Task<void> ClusterExport::Record(Client& client, absl::Time made_at) {
-  ShardCalls calls(client);
+  const SharedMap map = ClientAccess(client).map();
+  ShardCalls calls(client, AddressesWithout(MemoryOnlyBesideDisks(*map), *map));
   const std::vector<ShardId> shards = calls.shards();
   bool recorded = shards.empty();
   std::string why;
@@ -149,6 +200,10 @@ Task<BackupInfo> ClusterExport::CopyActors() {
   if (cut.at_ms != 0) info.made_at = absl::FromUnixMillis(cut.at_ms);
   info.format_level = cut.format_level;
   info.restoration = cut.restoration;
+  if (missing_shards_ > 0) {
+    info.lacks = absl::StrCat("it lacks the actors of ", missing_shards_,
+                              " memory-only shards that are lost, or whose nodes are down");
+  }
   if (const absl::Status known = CheckKnowsLevel("the cluster", cut.format_level); !known.ok())
     co_await Fail(std::string(known.message()));
   for (const ShardId shard : calls_->shards()) info.lineages[shard] = cut.shards.at(shard).lineage;
@@ -172,6 +227,8 @@ kj::Promise<void> ClusterExport::Prepare() {
         .then([this, shard](Payload&& answer) {
           const MessageIn<wire::ExportAnswer> in(answer.bytes());
           workers_.try_emplace({in->getNode(), in->getWorker()}, shard);
+          if (!options_.without_memory_only) return;
+          for (const uint64_t type : in->getMemoryOnly()) left_out_.insert(type);
         });
   });
 }
@@ -248,8 +305,10 @@ Task<void> ClusterExport::Copy(ShardId shard, Epoch epoch) {
     capnp::FlatArrayMessageReader reader(answer.words());
     const auto in = reader.getRoot<wire::ExportAnswer>();
     const auto bytes = in.getActors().asChars();
-    const auto page = Updates::Check({bytes.begin(), bytes.size()});
+    auto page = Updates::Check({bytes.begin(), bytes.size()});
     if (!page) co_await Fail(absl::StrCat("shard ", shard, " has sent a malformed page"));
+    if (!left_out_.empty() && !ClientAccess(client_).map()->IsDurable(shard))
+      page = PageWithout(left_out_, *page);
     sink_.Take(shard, *page);
     first.reset();
     if (in.hasNext()) first = ReadName(in.getNext());

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,7 @@ struct ExportOptions {
   // For how long the next attempt waits for a node that has stopped. The node may have the only
   // replica of a blob, or be the only one that hosts a type.
   absl::Duration node_wait = absl::Minutes(2);
+  bool without_memory_only = false;  // Leaves out the types that are marked `memory_only`.
 
   // The first and the last step of each attempt, for what is backed up beside the actors.
   std::function<kj::Promise<void>()> before_cut = [] { return ReadyNow(); };
@@ -54,6 +56,8 @@ class ClusterExport {
   // it is copied. The backup then waits until the cluster is calm, and begins again. Rejects if
   // that takes longer than its patience, or if attempts fail although the cluster does not change.
   Task<BackupInfo> Run();
+  // After Run(): the types that `without_memory_only` has left out.
+  const std::set<uint64_t>& left_out() const { return left_out_; }
   // Tells the shards that a backup is stored safely, for the metric of its age. Rejects if no shard
   // takes note of it.
   static Task<void> Record(Client& client, absl::Time made_at);
@@ -74,6 +78,7 @@ class ClusterExport {
 
   Task<void> AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late);
   Task<BackupInfo> Try();
+  void ChooseShards();
   Task<BackupInfo> CopyActors();
   kj::Promise<void> Prepare();
   Task<Cut> MakeCut();
@@ -86,6 +91,8 @@ class ClusterExport {
   const ExportOptions options_;
   ExportProgress progress_;
   std::optional<ShardCalls> calls_;
+  std::set<uint64_t> left_out_;
+  size_t missing_shards_ = 0;  // Memory-only ones that this attempt cannot copy.
   uint64_t cut_ = 0;
   std::map<std::pair<Boot, uint32_t>, ShardId> workers_;  // One shard of each.
 };

@@ -31,7 +31,10 @@ kj::Promise<void> DoNext(const std::shared_ptr<ShardsToDo>& all) {
 }  // namespace
 
 ShardCalls::ShardCalls(Client& client)
-    : origin_(ClientAccess(client).Origin()), names_(ShardAddresses(*ClientAccess(client).map())) {}
+    : ShardCalls(client, ShardAddresses(*ClientAccess(client).map())) {}
+
+ShardCalls::ShardCalls(Client& client, std::map<ShardId, ActorId> names)
+    : origin_(ClientAccess(client).Origin()), names_(std::move(names)) {}
 
 std::vector<ShardId> ShardCalls::shards() const {
   std::vector<ShardId> out;

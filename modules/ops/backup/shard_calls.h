@@ -25,6 +25,7 @@ class ShardCalls {
   // `client` must have a map. Throws FAILED if the actors of a type are only on nodes that are
   // down.
   explicit ShardCalls(Client& client);
+  ShardCalls(Client& client, std::map<ShardId, ActorId> names);  // See ShardAddresses().
 
   std::vector<ShardId> shards() const;  // All that can have actors.
   bool Has(ShardId shard) const { return names_.contains(shard); }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "kj/async.h"
@@ -22,6 +23,8 @@ struct BackupInfo {
   std::vector<HostedType> types = {};         // With the outlines that its actors need.
   uint32_t format_level = 1;                  // That of its cluster at the cut.
   Restoration restoration = {};               // Likewise.
+  // Empty if the backup is whole. Otherwise a text such as "it lacks the actors of 3 lost shards".
+  std::string lacks = {};
 };
 
 struct StoredBackup {

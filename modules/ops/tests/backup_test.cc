@@ -549,5 +549,56 @@ TEST_P(BackupTest, DecidesTheTransactionOfASingleActor) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BackupTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
 
+// The coffers are marked `memory_only`, and the sluices are not.
+class MemoryOnlyBackupTest : public BackupTest {
+ protected:
+  enum class Sluices : uint8_t { kInMemory, kOnDisk };
+  void StartMixed(Sluices sluices) {
+    End();
+    registry_ = Registry();
+    registry_.Host<CofferActor>({.memory_only = true});
+    registry_.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); },
+                                {.durable = sluices == Sluices::kOnDisk});
+    Start({"a", "b", "c"});
+    cluster_->Await(At("secret").Post("hidden"));
+    cluster_->Run(absl::Seconds(1));
+  }
+  // Returns all bytes of a backup.
+  std::string Take(ExportOptions options) {
+    cluster_->Await(backup_.TakeSlowly(*client_, std::move(options), {}));
+    const StoredBackup stored = backup_.backup();
+    EXPECT_NO_THROW(BackupContents::Of(stored));
+    std::string bytes;
+    for (const auto& [shard, lineage] : stored.info.lineages) {
+      for (const auto next = stored.open(shard); const auto page = next();) bytes += page->bytes();
+    }
+    return bytes;
+  }
+};
+
+TEST_P(MemoryOnlyBackupTest, HasNoTraceOfThemUnlessAsked) {
+  for (const Sluices sluices : {Sluices::kInMemory, Sluices::kOnDisk}) {
+    StartMixed(sluices);
+    EXPECT_THAT(Take({}), testing::AllOf(HasSubstr("secret"), HasSubstr("hidden")));
+    EXPECT_THAT(Take({.without_memory_only = true}),
+                testing::Not(testing::AnyOf(HasSubstr("secret"), HasSubstr("hidden"))));
+    EXPECT_EQ(backup_.backup().info.lacks, "");
+  }
+}
+
+TEST_P(MemoryOnlyBackupTest, IsNotStoppedByTheirLoss) {
+  StartMixed(Sluices::kOnDisk);
+  for (const char* node : {"a", "b", "c"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
+  for (const char* node : {"a", "b", "c"}) cluster_->Restart(node);
+  cluster_->Run(absl::Seconds(10));
+  Take({.without_memory_only = true});
+  EXPECT_EQ(backup_.backup().info.lacks, "");
+  EXPECT_EQ(backup_.backup().info.lineages.size(), cluster_->NewestMap()->config.shards);
+  Take({});
+  EXPECT_THAT(backup_.backup().info.lacks, HasSubstr("memory-only shards that are lost"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, MemoryOnlyBackupTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+
 }  // namespace
 }  // namespace troupe

@@ -1,10 +1,14 @@
-// A disk that is set back to an earlier state loses no answered call (docs/protocol.md P3.27).
+// A disk that is set back to an earlier state loses no answered call (docs/protocol.md P3.27,
+// P3.34).
 #include <algorithm>
-#include <set>
 
 #include "cluster_fixture.h"
+#include "exported_actors.h"
+#include "mutating.h"
 #include "seeds.h"
-#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/client_access.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/status_report.h"
 #include "vault.h"
@@ -141,61 +145,195 @@ TEST_P(SetBackTest, WaitsNoLongerForANodeThatReturnsWithoutItsDisk) {
   ExpectNothingLost();
 }
 
-// Nodes a and c cannot tell that a and b ever went on.
-TEST_P(SetBackTest, SaysWhatIsLostIfTheOnlyWholeDiskComesTooLate) {
-  Start({"a", "b", "c"});
-  DepositEverywhere();
-  earlier_.CopyFrom(cluster_->world().disk("a"));
-  cluster_->Kill("c", SimDiskAfter::kKeep);
-  DepositEverywhere();
-  PowerOffAll();
-  SetBack("a");
-  cluster_->Restart("a");
-  cluster_->Restart("c");
-  cluster_->Run(absl::Seconds(10));
-  cluster_->Restart("b");
-  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  cluster_->Run(absl::Seconds(70));
-  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("answered calls of"));
-}
+INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 6))));
 
-// Both histories make as many changes, so only their epochs can tell the versions apart.
-TEST_P(SetBackTest, NoReplicaKeepsChangesThatTheOthersHaveLost) {
-  Start({"a", "b", "c"});
-  DepositEverywhere();
-  earlier_.CopyFrom(cluster_->world().disk("a"));
-  cluster_->Kill("c", SimDiskAfter::kKeep);
-  const auto restart_and_deposit = [this](std::vector<std::string> names, uint64_t amount) {
+// ---- Old disks form a majority, and go on without the node b, which has newer calls.
+
+class ForkTest : public SetBackTest {
+ protected:
+  static constexpr int kForked = kVaults / 2;  // The newer history changes only so many vaults.
+  using Names = std::vector<std::string>;
+
+  void Deposit(int vaults, uint64_t amount) {
+    for (int i = 0; i < vaults; ++i) cluster_->Await(At(i).Deposit(amount));
+  }
+  void Run(const Names& names) {
     PowerOffAll();
-    if (names[1] == "c") SetBack("a");
     for (const auto& name : names) cluster_->Restart(name);
     cluster_->Run(absl::Seconds(10));
-    for (int i = 0; i < kVaults; ++i) cluster_->Await(At(i).Deposit(amount));
-    cluster_->Run(absl::Seconds(2));
-  };
-  // The lost history may also have begun epochs by a clock that was wrong.
-  if (GetParam() % 2 == 0) cluster_->world().SetWallClock("b", absl::Hours(24));
-  restart_and_deposit({"a", "b"}, 100);
-  cluster_->world().SetWallClock("b", absl::ZeroDuration());
-  restart_and_deposit({"a", "c"}, 1);
-  ++balance_;
-  cluster_->Restart("b");
-  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  for (int i = 0; i < kVaults; ++i) {
-    std::set<std::string> states;
-    for (const auto& name : cluster_->names()) {
-      cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
-        if (const StoredActor* vault = replica.store().Find(At(i).id()))
-          states.emplace(*vault->state);
-      });
-    }
-    EXPECT_EQ(states.size(), 1u) << "the replicas of vault " << i << " differ";
   }
-  ExpectNothingLost();
+  // Leaves a and c running. Each vault has had 1, then perhaps 100 on a and b, and 10 on a and c.
+  void GoOnFromOldDisks(sim::ClusterOptions options, int restarts) {
+    Start({"a", "b", "c"}, std::move(options));
+    Deposit(kVaults, 1);
+    cluster_->Run(absl::Seconds(2));
+    earlier_.CopyFrom(cluster_->world().disk("a"));
+    cluster_->Kill("c", SimDiskAfter::kKeep);
+    for (int i = 0; i < restarts; ++i) Run({"a", "b"});
+    Deposit(kForked, 100);
+    cluster_->Run(absl::Seconds(2));
+    PowerOffAll();
+    SetBack("a");
+    Run({"a", "c"});
+    // A client with the map of the newer history would ignore that of a and c, until b is back.
+    Client& other = cluster_->AddClient("other");
+    for (int i = 0; i < kVaults; ++i)
+      cluster_->Await(other.Get<Vault>(std::to_string(i)).Deposit(10));
+  }
+  void GoOnFromOldDisks() { GoOnFromOldDisks(Options(), static_cast<int>(GetParam() % 3 * 2)); }
+
+  StatusReport Status() { return cluster_->Await(AskForStatus(*client_, absl::Seconds(1))); }
+  bool IsForked(int vault) {
+    const SharedMap map = cluster_->node("a").membership().map();
+    return !map->shards[ShardOf(At(vault).id(), *map)].forked.empty();
+  }
+  void ExpectForked() {
+    cluster_->Run(absl::Seconds(15));
+    for (int i = 0; i < kForked; ++i) ASSERT_TRUE(IsForked(i)) << i << cluster_->Describe();
+    const StatusReport report = Status();
+    EXPECT_EQ(report.nodes_up, report.nodes.size());
+    EXPECT_THAT(Summary(report), HasSubstr("which lack answered calls that are on b"));
+    EXPECT_EQ(cluster_->Await(At(0).Balance()), 11u);
+    EXPECT_THAT(ErrorOf(At(0).Deposit(1000).AsPromise().ignoreResult()), HasSubstr("is forked"));
+  }
+  std::string Ask(OperatorRequest::Kind kind, const std::string& node) {
+    auto reply = AskNode(ClientAccess(*client_).host(), cluster_->AddressOf("a"), "troupe",
+                         {kind, {}, node}, absl::Seconds(20));
+    return std::string(cluster_->Await(kj::mv(reply)).status.message());
+  }
+  // Resolves the fork, and checks the balances with each node missing in turn.
+  void Keep(const std::string& node) {
+    std::vector<uint64_t> expected(kVaults, 11);
+    for (int i = 0; i < kVaults; ++i) {
+      if (!node.empty() && IsForked(i)) expected[i] = i < kForked ? 101 : 1;
+    }
+    ASSERT_EQ(Ask(OperatorRequest::Kind::kResolveFork, node), "");
+    for (const auto& name : std::vector(cluster_->names())) {
+      ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+      cluster_->Kill(name, SimDiskAfter::kKeep);
+      for (int i = 0; i < kVaults; ++i)
+        EXPECT_EQ(cluster_->Await(At(i).Deposit(1)), ++expected[i]) << i << " without " << name;
+      cluster_->Restart(name);
+    }
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    EXPECT_TRUE(Status().forked_shards.empty());
+  }
+};
+
+TEST_P(ForkTest, GoesOnWithTheHistoryThatHasReturned) {
+  GoOnFromOldDisks();
+  cluster_->Restart("b");
+  ExpectForked();
+  EXPECT_THAT(Ask(OperatorRequest::Kind::kResolveFork, "c"), HasSubstr("no node c has a forked"));
+  Keep("b");
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 6))));
+TEST_P(ForkTest, GoesOnWithTheCurrentHistory) {
+  GoOnFromOldDisks();
+  cluster_->Restart("b");
+  ExpectForked();
+  Keep("");
+  EXPECT_THAT(Ask(OperatorRequest::Kind::kResolveFork, ""), HasSubstr("no shard is forked"));
+}
+
+TEST_P(ForkTest, ThatIsOverwrittenIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  const Mutating mutating(kForkOverwritten);
+  GoOnFromOldDisks();
+  cluster_->Restart("b");
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_EQ(cluster_->Await(At(0).Deposit(0)), 11u) << "the deposit of 100 is lost in silence";
+}
+
+TEST_P(ForkTest, StopsOnlyTheShardsInWhichTheReturningNodeHasMoreCalls) {
+  auto options = Options();
+  options.config.shards = 64;
+  GoOnFromOldDisks(options, 1);
+  cluster_->Restart("b");
+  ExpectForked();
+  EXPECT_LE(Status().forked_shards.size(), size_t{kForked});
+  int served = 0;
+  for (int i = kForked; i < kVaults; ++i)
+    served += !IsForked(i) && cluster_->Await(At(i).Deposit(1)) == 12;
+  EXPECT_GT(served, 0);
+}
+
+TEST_P(ForkTest, IsFoundIfAllNodesStartAtOnce) {
+  GoOnFromOldDisks();
+  Run({"a", "c"});
+  Run({"b", "a", "c"});
+  ExpectForked();
+  Keep("b");
+}
+
+TEST_P(ForkTest, KeepsBothHistoriesThroughRestartsAndTime) {
+  auto options = Options();
+  options.node.membership.forget_after = options.node.membership.rebuild_after = absl::Seconds(20);
+  GoOnFromOldDisks(options, 1);
+  cluster_->Restart("b");
+  ExpectForked();
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  cluster_->Kill("b", SimDiskAfter::kKeep);
+  cluster_->Add("d");
+  cluster_->Run(absl::Seconds(60));
+  EXPECT_THAT(Ask(OperatorRequest::Kind::kRemoveNode, "b"), HasSubstr("that forked shards lack"));
+  EXPECT_THAT(Ask(OperatorRequest::Kind::kResolveFork, "b"), HasSubstr("start it first"));
+  Run({"a", "b", "c", "d"});
+  ExpectForked();
+  Keep("b");
+}
+
+TEST_P(ForkTest, IsFoundAfterTheNodeWasReplaced) {
+  GoOnFromOldDisks();
+  cluster_->Add("d");
+  cluster_->Run(absl::Seconds(30));
+  ASSERT_EQ(cluster_->node("a").membership().map()->FindNode("b")->state, NodeState::kLeft);
+  cluster_->Restart("b");
+  ExpectForked();
+  Keep("b");
+}
+
+// The epochs and joins of the newer history then look like the latest.
+TEST_P(ForkTest, IsFoundIfTheClockOfTheReturningNodeWasAhead) {
+  Start({"a", "b", "c"});
+  Deposit(kVaults, 1);
+  earlier_.CopyFrom(cluster_->world().disk("a"));
+  cluster_->Kill("c", SimDiskAfter::kKeep);
+  cluster_->world().SetWallClock("b", absl::Hours(24));
+  Run({"a", "b"});
+  Deposit(kForked, 100);
+  PowerOffAll();
+  SetBack("a");
+  cluster_->world().SetWallClock("b", absl::ZeroDuration());
+  Run({"a", "c"});
+  Deposit(kVaults, 10);
+  cluster_->Restart("b");
+  ExpectForked();
+  Keep(GetParam() % 2 == 0 ? "b" : "");
+}
+
+// Neither the cluster map nor the epochs differ, so only the replicas can tell.
+TEST_P(ForkTest, IsFoundIfTwoDisksAreSetBackWithinOneEpoch) {
+  Start({"a", "b", "c"});
+  Deposit(kVaults, 1);
+  cluster_->Run(absl::Seconds(2));
+  SimDisk of_c{"of c", Random(2)};
+  earlier_.CopyFrom(cluster_->world().disk("a"));
+  of_c.CopyFrom(cluster_->world().disk("c"));
+  Deposit(kForked, 100);
+  cluster_->Run(absl::Seconds(2));
+  PowerOffAll();
+  SetBack("a");
+  cluster_->world().disk("c").SetBack(of_c, SimDiskPart::kAll);
+  Run({"a", "c"});
+  Deposit(kVaults, 10);
+  cluster_->Restart("b");
+  ExpectForked();
+  Keep("b");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ForkTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 12))));
 
 }  // namespace
 }  // namespace troupe
