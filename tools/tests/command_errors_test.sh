@@ -135,6 +135,7 @@ refused 1 "tls.key is empty" "$program" --certs boot/node
 refused 1 "create data directory no/such: No such file or directory (setting data-dir)" \
   "$program" --name one --data-dir no/such
 refused 1 "listen on 192.0.2.1:7100: " "$program" --listen 192.0.2.1:7100 --insecure
+rm data/map data/acceptor  # They would say whose directory this is.
 printf damaged | dd of=data/identity bs=1 seek=40 conv=notrunc status=none
 refused 1 ": the checksum does not match the contents" \
   "$program" --name one --listen 127.0.0.1:0 --data-dir data
