@@ -46,12 +46,6 @@ absl::Status FileFailure(const std::string& doing, int error) {
   return absl::UnavailableError(text);
 }
 
-absl::Status RecordIsDamaged(const std::string& how) {
-  return absl::DataLossError(
-      how +
-      "; if the other nodes have replicas in sync, start this node on an empty data directory");
-}
-
 void PutNumber(std::byte* out, uint64_t value, size_t size) {
   for (size_t i = 0; i < size; ++i) out[i] = static_cast<std::byte>(value >> (8 * i));
 }
@@ -228,7 +222,7 @@ absl::StatusOr<std::optional<std::vector<std::byte>>> FileDataDirectory::Read(
                           std::min(bytes.size(), kMagic.size()));
   if (bytes.size() < kHeaderSize || !magic.starts_with(kMagic.substr(0, kMagic.size() - 1)) ||
       magic.back() < '0' || magic.back() > '9') {
-    return RecordIsDamaged(absl::StrCat(file, " does not begin with the header of a record"));
+    return absl::DataLossError(absl::StrCat(file, " does not begin with the header of a record"));
   }
   if (magic != kMagic) {
     return absl::FailedPreconditionError(
@@ -241,10 +235,11 @@ absl::StatusOr<std::optional<std::vector<std::byte>>> FileDataDirectory::Read(
   const uint64_t checksum = GetNumber(&bytes[16], 4);
   bytes.erase(bytes.begin(), bytes.begin() + kHeaderSize);
   if (length != bytes.size()) {
-    return RecordIsDamaged(absl::StrCat(file, ": expected ", length, " bytes, got ", bytes.size()));
+    return absl::DataLossError(
+        absl::StrCat(file, ": expected ", length, " bytes, got ", bytes.size()));
   }
   if (checksum != Checksum(name, bytes)) {
-    return RecordIsDamaged(absl::StrCat(file, ": the checksum does not match the contents"));
+    return absl::DataLossError(absl::StrCat(file, ": the checksum does not match the contents"));
   }
   return bytes;
 }
