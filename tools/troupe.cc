@@ -28,6 +28,7 @@
 #include "release_command.h"
 #include "repair_command.h"
 #include "restart_command.h"
+#include "salvage_command.h"
 #include "subscribers_command.h"
 #include "top_command.h"
 #include "trace_command.h"
@@ -126,8 +127,12 @@ constexpr const char* kCommands = R"(
                            voters was lost for good. Removes all nodes that do not answer, with
                            their replicas, so make sure that these nodes do not run. Is refused
                            while a majority of the voters answers
+  salvage [SHARD...]       lists the records that are damaged on all replicas. With --yes, gives
+                           them up, so that their shards and actors go on with what is left
   declare-lost SHARD...    gives up all replicas of shards that have no primary, so that `recover`
                            can start these shards again
+  resolve-fork             chooses the history with which forked shards go on: --keep NODE for the
+                           one that a node has brought back, or --keep-current; needs --yes
   remove-node NAME         makes the cluster smaller. A node that is down is forgotten. One that
                            runs first hands over all that it has, and then idles; needs --yes
   confirm-clock            says that the time is right after a large jump of the clock, so that
@@ -279,9 +284,10 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
       [&modules](const std::string& name, const Arguments& rest) {
         return CallAndJudge(name, rest, modules);
       });
-  add({"recover", "declare-lost", "remove-node", "raise-level", "confirm-clock"}, Operate);
+  add({"recover", "declare-lost", "resolve-fork", "remove-node", "raise-level", "confirm-clock"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"runs", "dead-letters"}, RunRepairCommand);
+  add({"salvage"}, RunSalvageCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
   add({"backup", "restore"}, [&modules](const std::string& name, const Arguments& rest) {
     return RunBackupCommand(name, rest, *modules.blobs, modules.work_readers);

@@ -16,7 +16,7 @@ foreach(program troupe-sim troupe-chaos troupe-chaos-node)
   target_link_libraries(${program} PRIVATE storm_of_modules)
 endforeach()
 
-troupe_test_actors(whole_test_actors SCHEMAS buggy.capnp dormouse.capnp hoard.capnp
+troupe_test_actors(whole_test_actors SCHEMAS buggy.capnp dormouse.capnp hoard.capnp till.capnp
   DEPENDS troupe::all)
 troupe_cluster_tests(whole whole_test_actors fetch_test_actors ops_test_helpers storm_of_modules)
 set_tests_properties(whole_trial_test PROPERTIES COST 200)
