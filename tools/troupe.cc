@@ -284,7 +284,8 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
       [&modules](const std::string& name, const Arguments& rest) {
         return CallAndJudge(name, rest, modules);
       });
-  add({"recover", "declare-lost", "resolve-fork", "remove-node", "raise-level", "confirm-clock"}, Operate);
+  add({"recover", "declare-lost", "resolve-fork", "remove-node", "raise-level", "confirm-clock"},
+      Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"runs", "dead-letters"}, RunRepairCommand);
   add({"salvage"}, RunSalvageCommand);
