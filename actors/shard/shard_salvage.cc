@@ -56,7 +56,7 @@ std::string WhyLost(const ActorStore& store, const ActorId& actor) {
 ShardLoss FindLoss(const ShardReplica& replica, const ClusterState& map) {
   const Mender* const mender = replica.mender();
   if (mender == nullptr) {
-    const auto losses = replica.serving() ? FindLosses(replica.store()) : std::nullopt;
+    const auto losses = replica.epoch() != 0 ? FindLosses(replica.store()) : std::nullopt;
     if (!losses) return {};
     return {
         absl::StrCat("shard ", replica.shard(), " may have lost ", DescribeLosses(*losses, map))};

@@ -284,6 +284,7 @@ absl::Status RecordFiles::Clear() {
   // The store vanishes as a whole. Make() removes what a crash leaves of it.
   const std::string unfinished = absl::StrCat(path_, ".tmp");
   RemoveTree(unfinished);
+  RemoveTree(absl::StrCat(path_, ".new"));
   int failed = ::rename(path_.c_str(), unfinished.c_str()) == 0 || errno == ENOENT ? 0 : errno;
   if (failed == 0) failed = SyncDirectory(std::filesystem::path(path_).parent_path().string());
   if (failed != 0) return SystemError(path_, "remove", failed);
@@ -356,6 +357,8 @@ absl::Status RecordFiles::CopyTo(RecordFiles& copy, RecordStore::Keep keep,
 
 // If this fails, the old files only take room.
 void RecordFiles::Release(RecordStore::OldFiles old_files) {
+  for (const char* left_by_crash : {".copy", ".new", ".tables"})
+    RemoveTree(absl::StrCat(path_, left_by_crash));
   const std::string aside = absl::StrCat(path_, ".damaged");
   old_files == RecordStore::OldFiles::kDelete ? RemoveTree(aside)
                                               : MoveInto(aside, absl::StrCat(path_, ".salvaged"));
