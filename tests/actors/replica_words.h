@@ -6,6 +6,8 @@
 
 namespace troupe {
 
+inline std::string DescribeBody(const MendRequest&) { return "mend request"; }
+inline std::string DescribeBody(const MendPage&) { return "mend page"; }
 inline std::string DescribeBody(const Heartbeat&) { return "heartbeat"; }
 inline std::string DescribeBody(const ReportRequest& request) {
   bool all = request.scope == ReportRequest::Scope::kAll;
