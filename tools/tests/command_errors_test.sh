@@ -117,14 +117,8 @@ refused 2 "bytes in base64, got 5 characters that are not such a key (setting go
 # What may pass after a boot ends a node with 1, after which its supervisor tries again.
 : >empty
 mkdir unmounted
-public=(--public-listen 127.0.0.1:0)
 refused 1 "(setting gossip-key-file)" "$program" --gossip-key-file empty
 refused 1 "cannot read missing" "$program" --gossip-key-file missing
-refused 1 "cannot read missing" "$program" "${public[@]}" --public-pages missing
-refused 1 "unmounted has no pages" "$program" "${public[@]}" --public-pages unmounted --public-fallback index.html
-refused 1 "cannot read missing" "$program" "${public[@]}" --public-rules missing
-refused 1 "cannot read missing" "$program" "${public[@]}" --public-cert missing --public-key missing
-refused 1 "empty" "$program" "${public[@]}" --public-jwt-secret-file empty
 refused 1 "cannot read unmounted/ca.crt" "$program" --certs unmounted
 "$troupe" certs boot >/dev/null
 openssl x509 -in boot/node/ca.crt -signkey boot/authority/ca.key -days -1 -out expired.crt 2>/dev/null

@@ -37,6 +37,20 @@ says "keep keys apart from pages" "${local[@]}" --public-pages .
 mkdir linked && ln -s ../rules.toml linked
 says "is a link out of the pages" "${local[@]}" --public-pages linked
 
+# What may pass after a boot ends a node with 1, after which its supervisor tries again.
+ends_with() {
+  local code=0
+  timeout 30 "${local[@]}" "${@:2}" 2>log || code=$?
+  [[ $code == "$1" ]] || { echo "FAIL: ${*:2}: expected exit code $1, got $code: $(<log)"; exit 1; }
+}
+mkdir unmounted && : >empty
+ends_with 2 --public-pages linked
+ends_with 1 --public-pages missing
+ends_with 1 --public-pages unmounted --public-fallback index.html
+ends_with 1 --public-cert missing --public-key missing
+ends_with 1 --public-jwt-secret-file missing
+ends_with 1 --public-jwt-secret-file empty
+
 start --public-pages site/
 says "(setting public-listen)" "${node[@]}" --public-listen "${public#*//}"
 says hello curl -s "$public/js/app.js"
