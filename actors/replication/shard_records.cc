@@ -135,8 +135,9 @@ ActorId FirstImageFrom(ShardId shard, const std::string& key) {
   return {FromBigEndian(type), key.substr(std::min(key.size(), prefix.size() + 8))};
 }
 
-// Returns false for an entry that may be the end of a snapshot, which skips batches.
+// Returns false for an entry that may only repeat its position, or may end a snapshot.
 bool IsOneBatch(const ReplicaHead& head, const Updates& updates) {
+  if (head.mark >= head.position || head.mark == kMarkOfMending) return false;
   for (const ActorUpdate& update : updates) {
     if (update.version != head.position) return false;
   }
@@ -231,8 +232,8 @@ class Reading {
                       size_t resident_bytes) {
     ReplicaHead head{};
     const std::string head_key = PrefixOf(shard_, kHeads);
-    lacks_all_ = AnyGapHas(gaps, head_key);
-    if (!lacks_all_ || First({head_key, head_key + '\0'})) {
+    doubts_images_ = lacks_head_ = AnyGapHas(gaps, head_key);
+    if (!lacks_head_ || First({head_key, head_key + '\0'})) {
       const std::string head_bytes = Get(head_key);
       std::string_view in = head_bytes;
       const bool sound = TakeFlat(in, head);
@@ -250,8 +251,8 @@ class Reading {
     for (const ActorUpdate& image : read.images) replica_.store.Fill(now, image);
     const std::string carried_key = PrefixOf(shard_) + kCarried;
     const bool lacks_carried =
-        AnyGapHas(gaps, carried_key) || (lacks_all_ && !First({carried_key, carried_key + '\0'}));
-    if (lacks_carried) carried_lost_ = {{}, head.mark, head.position};
+        AnyGapHas(gaps, carried_key) || (lacks_head_ && !First({carried_key, carried_key + '\0'}));
+    if (lacks_carried) carried_after_ = head.mark;
     const std::string carried = lacks_carried ? "" : Get(carried_key);
     const Updates updates = Checked(carried);
     Replay(now, head, updates);
@@ -276,14 +277,20 @@ class Reading {
       const Updates updates = Checked(bytes);
       if (replica_.damage && head.position != replica_.position) {
         const bool is_batch = IsOneBatch(head, updates);
-        // The checkpoint may have the first part of this snapshot.
-        if (!is_batch) newest_image_ = head.position;
+        // The list begins again at the end of a snapshot, whose first part the checkpoint may have.
+        if (head.listed_since > replica_.position &&
+            (!is_batch || head.listed_since < head.position))
+          newest_image_ = std::max(newest_image_, head.listed_since);
         const Version upto{head.position.epoch, head.position.seq - (is_batch ? 1 : 0)};
         if (std::exchange(losing, false)) replica_.damage->Add({{}, replica_.position, upto});
         is_noted = true;
+        if (std::exchange(lacks_head_, false)) newest_image_ = std::max(newest_image_, upto);
       }
       // The lost entries include an erasure.
-      lacks_all_ |= replica_.damage && replica_.lineage != 0 && head.lineage != replica_.lineage;
+      if (replica_.damage && replica_.lineage != 0 && head.lineage != replica_.lineage) {
+        doubts_images_ = true;
+        newest_image_ = head.position;
+      }
       if (stored.checkpoint == StoredShard::Checkpoint::kValid) ReadBases(now, updates);
       Replay(now, head, updates);
       replica_.book.OnEntry(updates, replica_.store);
@@ -311,8 +318,10 @@ class Reading {
   void NoteGaps(const StoredShard& stored) {
     if (!replica_.damage) return;
     ReplicaDamage& damage = *replica_.damage;
-    if (lacks_all_) damage.Add({.upto = replica_.position});
-    if (carried_lost_) damage.Add(*carried_lost_);
+    if (lacks_head_) newest_image_ = replica_.position;
+    // The image of a carried actor may be of any age.
+    if (doubts_images_ || (carried_after_ && *carried_after_ < newest_image_))
+      damage.Add({.upto = newest_image_});
     for (const EraseRecords& gap : stored.gaps) {
       damage.Add({.keys = {FirstImageFrom(shard_, gap.begin), FirstImageFrom(shard_, gap.end)},
                   .upto = newest_image_});
@@ -356,9 +365,11 @@ class Reading {
   RestoredReplica replica_;
   Version listed_since_;
   bool was_damaged_ = false;  // The checkpoint says so, and no entry has ended that.
-  bool lacks_all_ = false;    // Any change up to the replica's position may be missing.
-  Version newest_image_;      // No image of the checkpoint is newer.
-  std::optional<DamageHole> carried_lost_;
+  // The head is lost or may be outdated, and no entry has shown where the log begins.
+  bool lacks_head_ = false;
+  bool doubts_images_ = false;  // Any change up to newest_image_ may be missing.
+  Version newest_image_;        // The log has all that is newer in the checkpoint's images.
+  std::optional<Version> carried_after_;  // The checkpoint's mark, if its carried actors are lost.
 };
 
 }  // namespace

@@ -18,7 +18,8 @@ kj::Promise<RegisterShell::Judgement> JoinCheck::Judge(Join command) {
   // its data directory. That proves the old process of this name dead only if both used the same
   // directory. So drop the claim in all other cases.
   const NodeEntry* old = maps_.map()->FindNode(command.node);
-  if (old == nullptr || old->storage.IsZero() || old->storage != command.storage) {
+  if (old == nullptr || old->storage.IsZero() ||
+      (old->storage != command.storage && old->storage != command.former_storage)) {
     command.holds_data_lock = false;
   }
   return DialBack(command).then(

@@ -19,10 +19,10 @@ constexpr uint64_t kMendedType = uint64_t{1} << 63;
 constexpr uint64_t kMendedBatches = 24;
 constexpr uint64_t kMendedActors = 5;
 
-std::map<ActorId, std::string> MendedContents(const ActorStore& store) {
-  std::map<ActorId, std::string> out;
+std::map<std::string, std::string> MendedContents(const ActorStore& store) {
+  std::map<std::string, std::string> out;
   store.ForEach([&out](const ActorId& actor, const StoredActor& stored) {
-    out[actor] = *stored.state + std::string(stored.books);
+    out[actor.key] = *stored.state + std::string(stored.books);
   });
   return out;
 }
@@ -68,6 +68,10 @@ class DamagedDisk final : public RecordReader {
       store.RaiseMark({1, seq - 1});
       disk.Record({}, batches[seq - 1], store, 1, {1, seq});
       if (seq == checkpoint) disk.Checkpoint({}, store, 1, {1, seq});
+      if (random.Chance(0.3)) {  // As a replica at rest writes its mark.
+        store.RaiseMark({1, seq});
+        disk.Record({}, Updates(), store, 1, {1, seq});
+      }
       ReplicaEffects effects;
       disk.Take({}, effects);
       for (const DiskWrite& write : effects.write) Take(write, seq > checkpoint);
@@ -76,16 +80,15 @@ class DamagedDisk final : public RecordReader {
     if (has_gap) DamageRecord(random);
     for (uint64_t seq = 1; seq <= checkpoint && !has_gap; ++seq) whole_batches.insert(seq);
     EXPECT_TRUE(stored_.ReadCheckpoints(*this).ok());
-    for (uint64_t seq = checkpoint + 1; const std::string& block : log_) {
-      noted_.Take({{}, 1, seq}, block);
+    for (uint64_t offset = 1; const auto& [seq, block] : log_) {
+      noted_.Take({{}, 1, ++offset}, block);
       if (random.Chance(0.2)) {
         stored_.SkipEntries(1, true);
-      } else {
-        found_.Take({{}, 1, seq}, block);
-        EXPECT_TRUE(stored_.TakeEntries(block).ok());
-        whole_batches.insert(seq);
+        continue;
       }
-      ++seq;
+      found_.Take({{}, 1, offset}, block);
+      EXPECT_TRUE(stored_.TakeEntries(block).ok());
+      if (seq != 0) whole_batches.insert(seq);
     }
   }
 
@@ -120,7 +123,8 @@ class DamagedDisk final : public RecordReader {
       records_of_.WriteCheckpoint(++sequence_, write, changes);
       Write(changes);
     } else if (is_logged) {
-      records_of_.WriteEntry(++sequence_, write, log_.emplace_back());
+      const uint64_t batch = write.mark < write.position ? write.position.seq : 0;
+      records_of_.WriteEntry(++sequence_, write, log_.emplace_back(batch, "").second);
     }
   }
   void Write(const std::vector<RecordChange>& changes) {
@@ -141,7 +145,7 @@ class DamagedDisk final : public RecordReader {
 
   const ShardRecords records_of_{0};
   std::map<std::string, std::string> records_;
-  std::vector<std::string> log_;
+  std::vector<std::pair<uint64_t, std::string>> log_;  // Each block with its batch, or 0.
   uint64_t sequence_ = 0;
   StoredShards stored_;
   LogNote noted_, found_;

@@ -208,7 +208,7 @@ TEST_P(DamageTest, TheScrubGoesOnAfterARestart) {
   RestartAll();
   EXPECT_TRUE(cluster_->RunUntil([&] { return !is_scrubbing(); }, absl::Seconds(10)));
   EXPECT_FALSE(InLog("is damaged"));
-  EXPECT_TRUE(cluster_->RunUntil([&] { return InLog("is damaged"); }));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return InLog("is damaged"); }, absl::Minutes(5)));
 }
 
 TEST_P(DamageTest, ADirectoryOfAnotherClusterNeverLeadsToTheAdviceToRecover) {

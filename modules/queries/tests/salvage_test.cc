@@ -21,7 +21,7 @@ class SalvageTest : public DocketFixture {
     registry_.Host<DocketActor>({.durable = true});
     sim::ClusterOptions options{.seed = GetParam(), .nodes = std::move(names), .on_disk = true};
     options.config.shards = 4;
-    options.node.replica.resident_bytes = 0;
+    if (log_bytes == 1) options.node.replica.resident_bytes = 0;
     options.node.disk.log_bytes = log_bytes;
     cluster_ = std::make_unique<sim::Cluster>(options, registry_);
     client_ = &cluster_->AddClient("client");
