@@ -195,7 +195,8 @@ void PeerHealth::WeighAnswers(ReplicaId replica, Peer& peer) {
   if (*wait <= times_.prompt) {
     if (!peer.report.comparable && !verdict.suspect()) return;
     // A loop that is fully used is always somewhat late. That matters only if writes wait for it.
-    const bool harmless = !IsBusy(peer) || !IsMuchLonger(*wait - times_.margin, usual, verdict);
+    const absl::Duration delay = std::max(*wait, peer.report.late) - times_.margin;
+    const bool harmless = !IsBusy(peer) || !IsMuchLonger(delay, usual, verdict);
     if (cause == SlowCause::kLoad && harmless && !verdict.slow()) return verdict.OnGoodRound();
   }
   verdict.OnBadRound(round_began_, *wait, cause, times_);

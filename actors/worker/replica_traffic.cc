@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/actors/worker/ticker.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
@@ -24,7 +25,8 @@ constexpr int kPauses = 2;
 // A node that gets larger frames than the others is not slow for that. It may need this long for
 // each byte, which is 50 MB per second.
 constexpr int64_t kNanosecondsPerByte = 20;
-constexpr uint32_t kLateMicros = 50'000;  // See FrameHead::late.
+constexpr absl::Duration kLateAtAll = absl::Microseconds(1500);  // Above the precision of timers.
+constexpr uint32_t kLateMicros = 50'000;                         // See FrameHead::late.
 
 uint32_t MicrosInFrame(absl::Duration time) {
   return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Microseconds(time), 0, UINT32_MAX));
@@ -176,6 +178,16 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const Peer& peer) {
 void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
   PeerHealth& health = local_shards_.health();
   health.OnOwnTick(now, late);
+  // Ticks fall into step with regular pauses, and then show only a small part of a short one. So a
+  // loop that is late at all is also timed at random moments between them.
+  if (health.ReportFor(0).late > kLateAtAll) {
+    const absl::Duration delay =
+        Ticker::kTick * static_cast<int64_t>(self_.host.random().Below(100)) / 100;
+    self_.tasks.add(self_.host.timer().afterDelay(ToKj(delay)).then([this, due = now + delay] {
+      const absl::Time fired = self_.Now();
+      local_shards_.health().OnOwnTick(fired, fired - due);
+    }));
+  }
   if (!health.RoundIsOver(now)) return;
   for (ReplicaId replica : health.Judge(now, MeasureBusyPercent(now))) {
     AskAgain(replica);

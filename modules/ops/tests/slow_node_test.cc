@@ -372,7 +372,9 @@ class SlowerNodeTest : public SlowNodeTest {
 class EachCauseTest : public SlowerNodeTest {
  protected:
   const std::string cause_ = std::array{"disk", "network", "processor"}[GetParam() % 3];
-  const absl::Duration delay_ = Milliseconds(std::array{10, 30, 90, 200}[GetParam() % 4]);
+  // A call waits for half of a pause on average, so pauses of 20 ms cost it 10.
+  const int least_ms_ = cause_ == "processor" ? 20 : 10;
+  const absl::Duration delay_ = Milliseconds(std::array{least_ms_, 30, 90, 200}[GetParam() % 4]);
 };
 
 TEST_P(EachCauseTest, ASlowerNodeLosesItsWorkInSecondsAndGetsItBack) {
@@ -391,8 +393,9 @@ TEST_P(EachCauseTest, ANodeThatIsSlowInBurstsStaysOut) {
   Every(burst, [this, slow = std::make_shared<bool>()] {
     Delay(cause_, (*slow = !*slow) ? delay_ : absl::ZeroDuration());
   });
-  cluster_->Run(Seconds(6));
-  ExpectLeftOut(cause_, Seconds(25));
+  cluster_->Run(Seconds(4));
+  EXPECT_LT(MedianIn(Seconds(10)), 2 * usual_);
+  ExpectLeftOut(cause_, Seconds(15));
 }
 
 TEST_P(EachCauseTest, NodesThatAreAllEquallySlowStay) {
@@ -425,6 +428,14 @@ TEST_P(EachCauseTest, OfFiveNodesOnlyTheSlowerOneLosesItsWork) {
   cluster_->Run(Seconds(6));
   ExpectLeftOut(cause_, Seconds(10));
   EXPECT_EQ(Logged("is much slower"), Logged("c is much slower"));
+}
+
+TEST_P(SlowerNodeTest, PausesAsShortAsATickAreNotBlamedOnTheDiskOrTheNetwork) {
+  Begin();
+  Delay("processor", Milliseconds(10));
+  cluster_->Run(Seconds(4));
+  EXPECT_LT(MedianIn(Seconds(8)), 2 * usual_);
+  EXPECT_EQ(Logged("is much slower"), Logged("it lacks processor time"));
 }
 
 TEST_P(SlowerNodeTest, TwoSlowerNodesOfThreeStay) {
