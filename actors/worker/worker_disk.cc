@@ -203,13 +203,13 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
       size_t bytes = 0;
       for (const Job& job : *jobs) bytes += job.result.images.bytes().size();
       self_.memory.OnTaken(bytes);
-      const auto go_on = [this, &queue] {
+      auto go_on = [this, &queue] {
         ++queue.free_threads;
         BeginReads(queue);
       };
       const absl::Duration pause = PauseAfterReads(self_.memory.budget(), bytes);
       if (&queue == &short_reads_ && pause > absl::ZeroDuration()) {
-        self_.tasks.add(self_.host.timer().afterDelay(ToKj(pause)).then(go_on));
+        self_.tasks.add(self_.host.timer().afterDelay(ToKj(pause)).then(kj::mv(go_on)));
       } else {
         go_on();
       }
