@@ -1,8 +1,10 @@
 // After the loss of a memory-only shard, no work is done twice, and nobody waits in vain
 // (docs/channels.md C18, C23, C24).
+#include "exported_actors.h"
 #include "recovery_fixture.h"
 #include "seeds.h"
 #include "till.troupe.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/queries/repairs.h"
 #include "troupe/transactions/transaction.h"
@@ -121,7 +123,7 @@ class LostShardTest : public RecoveryFixture {
   }
 
   uint32_t draws_ = 0;
-  const std::vector<std::string> nodes_ =
+  std::vector<std::string> nodes_ =
       GetParam() % 2 == 0 ? std::vector<std::string>{"a"} : std::vector<std::string>{"a", "b", "c"};
 };
 
@@ -250,6 +252,55 @@ TEST_P(LostShardTest, ASubscriberGoesOnAndIsTold) {
   }
   EXPECT_EQ(Balance("leaves"), 1u);
   EXPECT_EQ(Logged(Letter::Kind::kWill), 1u);
+}
+
+// ---- Other ways to lose a shard
+
+TEST_P(LostShardTest, ACallerThatGoesOnServingReportsTheLoss) {
+  nodes_ = {"a", "b", "c", "d", "e", "f", "g"};
+  Begin();
+  const auto map = cluster_->NewestMap();
+  const auto replicas_of = [&map](const ActorId& actor) {
+    std::set<std::string> nodes;
+    for (ReplicaId replica : map->shards[ShardOf(actor, *map)].isr)
+      nodes.insert(map->FindBoot(replica)->name);
+    return nodes;
+  };
+  const std::set<std::string> doomed = replicas_of(client_->Get<Till>("till").id());
+  std::string boss = "boss";
+  while (doomed.contains(cluster_->PrimaryOf(Box(boss).id()))) boss += "s";
+  cluster_->Await(Box(boss).Order("slow till"));
+  EXPECT_EQ(Balance(), 100u);
+  for (const std::string& node : doomed) cluster_->Kill(node, SimDiskAfter::kKeep);
+  for (const std::string& node : doomed) cluster_->Restart(node);
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 1u);
+  Recover();
+  EXPECT_EQ(Balance(), 100u);
+}
+
+TEST_P(LostShardTest, ARestoreWithoutMemoryOnlyTypesCountsAsTheirLoss) {
+  Begin();
+  cluster_->Await(Daily().Subscribe(Box("reader")));
+  cluster_->Await(Box("boss").Collect("child", "child"));
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Await(Box("boss").Order("slow till"));
+  cluster_->Await(Box("boss").Collect("call", "await"));
+  cluster_->Run(absl::Seconds(1));
+  ExportedActors backup;
+  cluster_->Await(backup.TakeSlowly(*client_, {.without_memory_only = true}, {}));
+  cluster_ = nullptr;
+  Start(nodes_, {.seed = GetParam() + 100, .config = {.shards = 5}});
+  backup.PutInto(*cluster_, *client_);
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_EQ(Balance(), 100u);
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 1u);
+  EXPECT_THAT(ErrorOf(Box("boss").Collect("child", "child").Result().AsPromise()),
+              HasSubstr("StateLost"));
+  EXPECT_THAT(ErrorOf(Box("boss").Collect("call", "await").Result().AsPromise()),
+              HasSubstr("StateLost"));
+  Publish(1);
+  EXPECT_EQ(Balance("reader"), 1u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LostShardTest, ::testing::ValuesIn(SeedsOr(1, 2)));

@@ -174,7 +174,10 @@ TEST_P(WrongClockTest, ALoneNodeHoldsExpiryAfterARestartOfMoreThanThirtyDays) {
   Reboot("a", {});
   EXPECT_EQ(Report().nodes.front().answer.notice, "");
   Reboot("a", 29 * kDay);
-  cluster_->Run(kFollowed);
+  EXPECT_EQ(Report().nodes.front().answer.notice, "");
+  cluster_->Run(kLife - absl::Seconds(5));  // Idle time counts from the end of an outage.
+  EXPECT_EQ(Idle(), kDockets);
+  cluster_->Run(kLife / 4 + absl::Seconds(5));
   EXPECT_EQ(Idle(), 0u);
 }
 
