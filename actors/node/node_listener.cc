@@ -177,7 +177,8 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
     if (notice.empty()) notice = "it is starting";
     const std::string why =
         blocked.empty()
-            ? absl::StrCat("node ", ours.node, " is no member of a cluster yet: ", notice)
+            ? absl::StrCat("node ", ours.node, " is no member of a cluster yet: ", notice,
+                           "; no write is served there until it has joined")
             : absl::StrCat("on node ", ours.node, ", ", blocked);
     // `blocked` names an actor, which only operators may see.
     const std::string in_short =
@@ -189,8 +190,9 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
                                                                                       : in_short;
         });
   }
-  const char* why = blocked.empty() ? "this node is no member of a cluster yet"
-                                    : "all workers of this node are blocked";
+  const char* why = blocked.empty()
+                        ? "this node is no member of a cluster yet, so no write is served here"
+                        : "all workers of this node are blocked";
   auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
   if (!host_.network().encrypts()) return text_.TurnAway(node_, kj::mv(whole), why);
   auto opened = greeting.encrypted ? EncryptForAnyone(host_, kj::mv(whole))

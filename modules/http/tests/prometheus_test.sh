@@ -144,6 +144,8 @@ start 0
 fires TroupeNodeNotJoined
 fires TroupeClusterDown
 page 0 metrics | promtool check metrics
+await 'no write is served' status
+await 'no write is served' page 0 ''
 await 403 curl -sk -o /dev/null -w '%{http_code}' "https://$host:${ports[0]}/metrics"
 
 # Without certificates, they are kept from web pages as those of a member are.

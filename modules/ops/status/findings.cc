@@ -174,15 +174,18 @@ void FindNoMajority(const StatusReport& report, std::vector<Finding>& out) {
   // They may only be paused. After a minute, the other nodes advise `recover`.
   const auto adviser = std::ranges::find_if(
       report.nodes, [](const NodeRow& node) { return !node.answer.notice.empty(); });
-  std::string advice;
-  if (adviser != report.nodes.end()) {
-    advice = absl::StrCat(adviser->name, " reports that ", adviser->answer.notice);
-  } else if (!joining.empty()) {
-    advice =
+  std::vector<std::string> advice;
+  if (!silent.empty())
+    advice.emplace_back("If a node runs but does not answer, look at the network");
+  if (!joining.empty()) {
+    advice.emplace_back(
         "A node with an empty or damaged data directory has lost its vote, and needs a majority to "
-        "join. The log of each node says what it waits for";
+        "join. The log of each node says what it waits for");
   }
-  out.push_back({Grade::kBad, text, advice, Since(report, (silent.empty() ? joining : silent)[0])});
+  if (adviser != report.nodes.end())
+    advice.push_back(absl::StrCat(adviser->name, " reports that ", adviser->answer.notice));
+  out.push_back({Grade::kBad, text, absl::StrJoin(advice, ". "),
+                 Since(report, (silent.empty() ? joining : silent)[0])});
 }
 
 void FindNodes(const StatusReport& report, std::vector<Finding>& out) {

@@ -222,6 +222,23 @@ void ListFailingMethods(StatusReport& report) {
 // All views of the status get their texts from here. Callers have chosen parts of many.
 std::string ShownText(capnp::Text::Reader text) { return Printable({text.begin(), text.size()}); }
 
+// A node that has just died is only missed at the time limit, and the other nodes have answered
+// before they could notice. So these are asked again.
+kj::Promise<kj::Array<NodeAnswer>> RenewIfAnyIsSilent(Client& client, const ClusterState& map,
+                                                      kj::Array<NodeAnswer> all,
+                                                      absl::Duration limit) {
+  const auto is_silent = [&map](const NodeAnswer& answer) {
+    return !answer.trouble.empty() && map.FindNode(answer.node)->alive();
+  };
+  if (std::ranges::none_of(all, is_silent)) return kj::mv(all);
+  kj::Vector<kj::Promise<NodeAnswer>> questions;
+  for (NodeAnswer& answer : all) {
+    questions.add(answer.trouble.empty() ? AskForStatus(client, answer.node, limit)
+                                         : kj::Promise<NodeAnswer>(std::move(answer)));
+  }
+  return kj::joinPromises(questions.releaseAsArray());
+}
+
 }  // namespace
 
 NodeAnswer ReadAnswer(const Payload& payload) {
@@ -335,6 +352,9 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
     if (node.state != NodeState::kLeft) questions.add(AskForStatus(client, node.name, limit));
   }
   return kj::joinPromises(questions.releaseAsArray())
+      .then([&client, map, limit](kj::Array<NodeAnswer>&& all) {
+        return RenewIfAnyIsSilent(client, *map, kj::mv(all), limit);
+      })
       .then([&client, map](kj::Array<NodeAnswer>&& all) {
         // While a node did not answer, others may have taken over. But new nodes were not asked.
         const SharedMap newer = ClientAccess(client).map();

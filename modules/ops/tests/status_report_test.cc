@@ -128,7 +128,7 @@ TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
             "No write is served. b and c do not answer. Too few of the voters a, b and c are left "
             "to decide who takes "
-            "over: start them again.");
+            "over: start them again. If a node runs but does not answer, look at the network.");
 }
 
 // Returns the answers in which a misses b and c, and sees them as `seen`.
@@ -346,7 +346,7 @@ TEST(StatusReport, SaysThatTheMajorityIsGoneAlsoIfItsVotersAreDown) {
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
             "No write is served. b and c do not answer. Too few of the voters a, b and c are left "
             "to decide who takes "
-            "over: start them again.");
+            "over: start them again. If a node runs but does not answer, look at the network.");
 }
 
 TEST(StatusReport, DoesNotTakeNodesForDeadThatOnlyThisProgramCannotReach) {
