@@ -131,8 +131,10 @@ bool ActorParts::HasOpenWork() {
 }
 
 size_t ActorParts::CountColdRows() {
+  TableSet tables = kept.Rows().tables();
+  for (const Entry& entry : parts_) tables |= SetOf(entry.table);  // Its head row may be unsaved.
   size_t rows = 0;
-  ForEachTable(kept.Rows().tables(), [&](TableId table) {
+  ForEachTable(tables, [&](TableId table) {
     (void)RunHook([&] { rows += Part(table, "its module", "a module").CountColdRows(); });
   });
   return rows;

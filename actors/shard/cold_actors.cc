@@ -85,6 +85,8 @@ void ColdActors::GoOn(const ActorId& actor) {
     case NextPart::kRead:
       return ReadPart(actor, load);
     case NextPart::kWait:
+      // A load without the permit gives its memory to the one that has it, and later begins again.
+      if (load.permit == nullptr) owner_.ReleaseRows(IdRange::RowsOf(actor));
       return waiting_.push_back(actor);
     case NextPart::kGiveUp:
       GiveUp(actor, load);
@@ -163,7 +165,17 @@ void ColdActors::EndLoad(const ActorId& actor) {
 
 void ColdActors::Tick() {
   for (const ActorId& actor : std::exchange(waiting_, {})) {
-    if (loads_.contains(actor)) GoOn(actor);  // A callback of another may have called Clear().
+    const auto found = loads_.find(actor);
+    if (found == loads_.end()) continue;  // A callback of another load has called Clear().
+    Loading& load = found->second;
+    if (load.permit != nullptr) {
+      GoOn(actor);
+    } else if ((load.permit = memory_.budget().TakeLoadPermit()) != nullptr) {
+      load.read_bytes = 0;
+      LoadRows(actor);
+    } else {
+      waiting_.push_back(actor);
+    }
   }
   std::vector<ActorId> due;
   for (const auto& [actor, unloaded] : unloaded_) {
@@ -192,8 +204,13 @@ void ColdActors::Clear() {
 // ---- Unloaded actors
 
 bool ColdActors::NeedsNoMemory(ActorView entry) const {
-  if (unloaded_.empty() || entry.type != kRowType) return false;
-  const auto unloaded = unloaded_.find(OwnerOf(entry));
+  if ((unloaded_.empty() && waiting_.empty()) || entry.type != kRowType) return false;
+  const ActorView owner = OwnerOf(entry);
+  if (const auto load = loads_.find(owner); load != loads_.end() &&
+                                            load->second.permit == nullptr &&
+                                            std::ranges::count(waiting_, load->first) > 0)
+    return true;
+  const auto unloaded = unloaded_.find(owner);
   return unloaded != unloaded_.end() && !unloaded->second.is_tried;
 }
 

@@ -68,7 +68,7 @@ void WakeWindow::OnSafe(absl::Time now, const Wake& wake, StorageMedium medium) 
     size_ = std::max(size_ - kWakeWindowFalls, kWakeWindowMin);
   } else {
     // So few wakes are not the cause. A disk has become slower, or the callers fill the queues.
-    fastest += (took - fastest) / 64;
+    fastest = took;
   }
 }
 

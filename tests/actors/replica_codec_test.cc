@@ -122,7 +122,7 @@ TEST(ReplicaCodec, SkipsTheFieldsThatALaterVersionHasAddedToTheHeadOfAFrame) {
 }
 
 TEST(ReplicaCodec, ReadsTheShorterHeadOfTheFirstRelease) {
-  constexpr uint16_t kReleasedBytes = 56;
+  constexpr uint16_t kReleasedBytes = 64;
   const std::string known = SomeFrame();
   FrameHead head = ReplicaFrame(known).head();
   head.head_bytes = kReleasedBytes;

@@ -157,6 +157,7 @@ TEST_P(LargeMapTest, ThatDoesNotFitIsRefusedUntilThereIsRoom) {
   LimitAll(16);
   EXPECT_THAT(TryToRead("x"), HasSubstr(kNotLoaded));
   EXPECT_LT(peak_, 16 * kMegabyte);
+  cluster_->Run(absl::Seconds(8));
   EXPECT_THAT(Status(), HasSubstr("1 actor is suspended"));
   EXPECT_LT(InMemory(cluster_->PrimaryOf(IdOf("x"))), kMegabyte);
   const uint32_t add = Step(AddMegabyte);
