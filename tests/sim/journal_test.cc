@@ -90,6 +90,7 @@ TEST_P(JournalTest, AnswersThatTwoPrimariesHaveHeardKeepTheirOrder) {
   StartAnew();
   const std::string slow = FarFrom("racer");
   log_.take_lasts = absl::Seconds(1);
+  ValueOf(slow);  // The client has its link, so that its next call comes first.
   auto busy = Begin(At(slow).Take(1));
   auto racing = Begin(At("racer").Race(slow, "fast", "report"));
   for (int i = 0; i < 2; ++i) {
@@ -330,6 +331,7 @@ TEST_P(JournalTest, ACallToALostShardDoesNotRunInItsNextLineage) {
 TEST_P(JournalTest, AFailoverDoesNotGiveAWaitingCallMoreTime) {
   StartAnew();
   const std::string callee = FarFrom("caller");
+  ValueOf(callee);  // The client has its link, so that its next call comes first.
   auto blocking = Begin(At(callee).ReportSlowly("report"));  // For 2 s, and again after the kill.
   auto waiting = Begin(At("caller").WithDeadline(absl::Seconds(3)).Pass(callee, "other"));
   cluster_->Run(absl::Milliseconds(1800));
