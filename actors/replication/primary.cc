@@ -502,16 +502,20 @@ bool Primary::HoldsFork(ReplicaId from, Peer& peer, const Report& report, Replic
     }
     if (!gap || !gap->HasChangeOf(peer.report.report().entries)) return false;
     peer.Reset();
+  } else if (!gap || report.mark <= led_.began_at) {
+    // An in-sync replica was compared in earlier epochs, but its mark may not have risen since.
+    return false;
   }
-  if (!gap) return false;
   peer.forked = true;
   out.propose.push_back(ReportFork{replica_.shard, led_.epoch, from});
   return true;
 }
 
 void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, ReplicaEffects& out) {
-  if (report.request == 0) {  // From a replica that the map does not list.
-    if (FindFork(report)) out.propose.push_back(ReportFork{replica_.shard, led_.epoch, from});
+  // A replica that the map does not list becomes a learner if it may be forked. Its full report
+  // then shows whether it is.
+  if (report.request == 0) {
+    if (FindFork(report)) out.propose.push_back(AddLearner{replica_.shard, led_.epoch, from});
     return;
   }
   auto it = peers_.find(from);

@@ -16,6 +16,7 @@ class TwoHistories : public ::testing::Test {
     for (size_t i = 0; i < times; ++i) {
       Join join = Restart(map, node, ++processes_);
       join.time_ms = processes_;
+      join.known_level = kLevelOfForks;
       Do(map, join);
     }
     return map;

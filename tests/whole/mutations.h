@@ -90,6 +90,7 @@ inline std::vector<BrokenRule> AllMutations() {
        "ShardReplica.NeedsAProposedReplicaHoweverLongTheVotersAreSilent"},
       {&kGrowBeforeTail},
       {&kNoRestamp},
+      {&kForkOverwritten, FoundBy::kModel, "ForkTest.ThatIsOverwrittenIsFoundOut"},
       {&kAnswerBeforeReconciled},
       {&kGrowInLeaseWait, FoundBy::kTrial, "", "isolate-twice"},
       {&kSameEpochGoesOn, FoundBy::kMargin, "the replicas have already promised the higher epoch"},

@@ -157,6 +157,12 @@ class ForkTest : public SetBackTest {
   void Deposit(int vaults, uint64_t amount) {
     for (int i = 0; i < vaults; ++i) cluster_->Await(At(i).Deposit(amount));
   }
+  // A client with the map of the newer history ignores that of the old disks, until b is back.
+  void DepositAsNewClient(uint64_t amount) {
+    Client& other = cluster_->AddClient("other");
+    for (int i = 0; i < kVaults; ++i)
+      cluster_->Await(other.Get<Vault>(std::to_string(i)).Deposit(amount));
+  }
   void Run(const Names& names) {
     PowerOffAll();
     for (const auto& name : names) cluster_->Restart(name);
@@ -166,6 +172,8 @@ class ForkTest : public SetBackTest {
   void GoOnFromOldDisks(sim::ClusterOptions options, int restarts) {
     Start({"a", "b", "c"}, std::move(options));
     Deposit(kVaults, 1);
+    // Large vaults are only on the disks after a restart.
+    for (int i = 0; i < kVaults && GetParam() % 2 == 0; ++i) cluster_->Await(At(i).Fill(100'000));
     cluster_->Run(absl::Seconds(2));
     earlier_.CopyFrom(cluster_->world().disk("a"));
     cluster_->Kill("c", SimDiskAfter::kKeep);
@@ -175,10 +183,7 @@ class ForkTest : public SetBackTest {
     PowerOffAll();
     SetBack("a");
     Run({"a", "c"});
-    // A client with the map of the newer history would ignore that of a and c, until b is back.
-    Client& other = cluster_->AddClient("other");
-    for (int i = 0; i < kVaults; ++i)
-      cluster_->Await(other.Get<Vault>(std::to_string(i)).Deposit(10));
+    DepositAsNewClient(10);
   }
   void GoOnFromOldDisks() { GoOnFromOldDisks(Options(), static_cast<int>(GetParam() % 3 * 2)); }
 
@@ -187,12 +192,12 @@ class ForkTest : public SetBackTest {
     const SharedMap map = cluster_->node("a").membership().map();
     return !map->shards[ShardOf(At(vault).id(), *map)].forked.empty();
   }
-  void ExpectForked() {
+  void ExpectForked(const std::string& nodes = "b") {
     cluster_->Run(absl::Seconds(15));
     for (int i = 0; i < kForked; ++i) ASSERT_TRUE(IsForked(i)) << i << cluster_->Describe();
     const StatusReport report = Status();
     EXPECT_EQ(report.nodes_up, report.nodes.size());
-    EXPECT_THAT(Summary(report), HasSubstr("which lack answered calls that are on b"));
+    EXPECT_THAT(Summary(report), HasSubstr("which lack answered calls that are on " + nodes));
     EXPECT_EQ(cluster_->Await(At(0).Balance()), 11u);
     EXPECT_THAT(ErrorOf(At(0).Deposit(1000).AsPromise().ignoreResult()), HasSubstr("is forked"));
   }
@@ -268,7 +273,7 @@ TEST_P(ForkTest, IsFoundIfAllNodesStartAtOnce) {
 
 TEST_P(ForkTest, KeepsBothHistoriesThroughRestartsAndTime) {
   auto options = Options();
-  options.node.membership.forget_after = options.node.membership.rebuild_after = absl::Seconds(20);
+  options.node.membership.forget_after = options.rebuild_after = absl::Seconds(20);
   GoOnFromOldDisks(options, 1);
   cluster_->Restart("b");
   ExpectForked();
@@ -284,11 +289,12 @@ TEST_P(ForkTest, KeepsBothHistoriesThroughRestartsAndTime) {
   Keep("b");
 }
 
-TEST_P(ForkTest, IsFoundAfterTheNodeWasReplaced) {
+TEST_P(ForkTest, IsFoundAfterAnotherNodeHasGotTheReplicas) {
   GoOnFromOldDisks();
   cluster_->Add("d");
   cluster_->Run(absl::Seconds(30));
-  ASSERT_EQ(cluster_->node("a").membership().map()->FindNode("b")->state, NodeState::kLeft);
+  const SharedMap map = cluster_->node("a").membership().map();
+  ASSERT_EQ(map->shards[ShardOf(At(0).id(), *map)].isr.size(), 3u);
   cluster_->Restart("b");
   ExpectForked();
   Keep("b");
@@ -331,6 +337,45 @@ TEST_P(ForkTest, IsFoundIfTwoDisksAreSetBackWithinOneEpoch) {
   cluster_->Restart("b");
   ExpectForked();
   Keep("b");
+}
+
+TEST_P(ForkTest, IsFoundIfTheNewerNodeWasOnlyCutOff) {
+  Start({"a", "b", "c"});
+  Deposit(kVaults, 1);
+  earlier_.CopyFrom(cluster_->world().disk("a"));
+  cluster_->Kill("c", SimDiskAfter::kKeep);
+  Run({"a", "b"});
+  Deposit(kForked, 100);
+  cluster_->Run(absl::Seconds(2));
+  cluster_->PowerOff("a", SimDiskAfter::kKeep);
+  cluster_->Isolate("b");
+  SetBack("a");
+  for (const char* name : {"a", "c"}) cluster_->Restart(name);
+  cluster_->Run(absl::Seconds(15));
+  DepositAsNewClient(10);
+  cluster_->Heal();
+  ExpectForked();
+  Keep("b");
+}
+
+// The nodes c, d and e go on from old disks.
+TEST_P(ForkTest, OfFiveNodesIsResolvedByOneRequest) {
+  auto options = Options();
+  options.config.replicas = 5;
+  Start({"a", "b", "c", "d", "e"}, options);
+  Deposit(kVaults, 1);
+  earlier_.CopyFrom(cluster_->world().disk("c"));
+  for (const char* name : {"d", "e"}) cluster_->Kill(name, SimDiskAfter::kKeep);
+  Run({"a", "b", "c"});
+  Deposit(kForked, 100);
+  cluster_->Run(absl::Seconds(2));
+  PowerOffAll();
+  SetBack("c");
+  Run({"c", "d", "e"});
+  DepositAsNewClient(10);
+  for (const char* name : {"a", "b"}) cluster_->Restart(name);
+  ExpectForked("a and b");
+  Keep("b,a");
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ForkTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 12))));
