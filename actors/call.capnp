@@ -228,6 +228,7 @@ struct StatusFrame {
     memoryIsFull @15 :Bool;   # Actors with a replica on this node cannot grow.
     isStranded @16 :Bool;     # No majority of the voters answers this node.
     recentKills @17 :UInt32;  # How many processes of this node were killed in the last hour.
+    losses @18 :UInt64;       # Shards that it leads, with records that no running node has whole.
   }
 
   struct Event {

@@ -796,6 +796,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     checkup.setMemoryIsFull(workers_.memory().level() >= MemoryLevel::kFull);
     checkup.setIsStranded(membership_->IsStranded());
     checkup.setRecentKills(figures.recent_kills);
+    checkup.setLosses(sum.losses.count);
     if (figures.certificates_end != absl::InfiniteFuture()) {
       checkup.setCertificatesEnd(absl::ToUnixSeconds(figures.certificates_end));
     }

@@ -289,7 +289,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damaged files"
-          description: "The node fetches new replicas by itself, if other nodes have them: see `troupe status`. Check its disk."
+          description: "The node gets the damaged records from other nodes by itself. Check its disk."
+      - alert: TroupeRecordsDamaged
+        expr: sum by(cluster) (troupe_shards_damaged) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have records that are damaged on all running nodes"
+          description: "Calls of their actors fail. `troupe status` names them."
       - alert: TroupeClockWrong
         expr: abs(troupe_clock_offset_seconds) > 10
         for: 1m

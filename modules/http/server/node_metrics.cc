@@ -163,7 +163,7 @@ void AddOwnFigures(NodeSelf& node, MetricsText& out) {
           "1 if the disk is so full that actors may not grow on this node, else 0.",
           disk.refuses_growth ? 1 : 0);
   out.Add("troupe_disk_damaged", "gauge",
-          "1 if this node has damaged files, or has replaced such within an hour, else 0.",
+          "1 if this node has damaged files, or has found such within an hour, else 0.",
           disk.is_damaged || disk.was_damaged ? 1 : 0);
   AddProcess(node.machine().figures(), out);
 }
@@ -220,6 +220,9 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
               "disk, network, processor or load.");
     for (const auto& [peer, slowness] : sum.slow)
       out.Add({{"peer", peer}, {"cause", NameOf(slowness.cause)}}, 1);
+    out.Add("troupe_shards_damaged", "gauge",
+            "Shards of this node with records that are damaged on all running nodes.",
+            static_cast<double>(sum.losses.count));
     out.Add("troupe_shards_stalled", "gauge",
             "Shards of this node that keep calls waiting, or are closed for a restore.",
             static_cast<double>(sum.stalled.size()));

@@ -278,6 +278,14 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+// The notice of the node names the actors.
+void FindLosses(const StatusReport& report, std::vector<Finding>& out) {
+  for (const NodeRow& node : report.nodes) {
+    if (node.state != "down" && node.answer.losses > 0)
+      out.push_back({Grade::kBad, absl::StrCat(node.name, ": ", node.answer.notice)});
+  }
+}
+
 void FindForks(const StatusReport& report, std::vector<Finding>& out) {
   if (report.forked_shards.empty()) return;
   const bool one = report.forked_shards.size() == 1;
@@ -405,7 +413,8 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
     for (const NodeRow& other : report.nodes) {
       if (other.answer.notice == node.answer.notice) alike.push_back(other.name);
     }
-    if (!node.answer.notice.empty() && alike.front() == node.name)
+    const bool is_told = node.state != "down" && node.answer.losses > 0;  // By FindLosses().
+    if (!node.answer.notice.empty() && alike.front() == node.name && !is_told)
       out.push_back({Grade::kWarning, absl::StrCat(JoinNames(alike), ": ", node.answer.notice)});
     for (const LongTurn& turn : node.answer.long_turns) {
       if (longest == nullptr || turn.since > longest->since) longest = &turn;
@@ -632,6 +641,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindNodes(report, out);
   FindOpenNodes(report, out);
   FindShards(report, out);
+  FindLosses(report, out);
   FindRefusedWrites(report, out);
   FindPausedRuns(report, out);
   FindFailingCalls(report, out);

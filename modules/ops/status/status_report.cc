@@ -283,6 +283,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   answer.disk_is_low = checkup.getDiskIsLow();
   answer.memory_is_full = checkup.getMemoryIsFull();
   answer.is_stranded = checkup.getIsStranded();
+  answer.losses = checkup.getLosses();
   if (checkup.getCertificatesEnd() != 0) {
     answer.figures.certificates_end = absl::FromUnixSeconds(checkup.getCertificatesEnd());
   }

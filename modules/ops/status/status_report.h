@@ -86,6 +86,7 @@ struct NodeAnswer {
   bool disk_is_low = false;     // The node's disk takes no more state.
   bool memory_is_full = false;  // Actors with a replica on this node cannot grow.
   bool is_stranded = false;     // No majority of the voters answers this node.
+  uint64_t losses = 0;          // See WorkerStatus::losses.
 };
 
 struct NodeRow {

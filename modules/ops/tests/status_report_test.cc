@@ -207,6 +207,15 @@ TEST(Summary, IsBadWhileTheMemoryOfAReplicaIsFull) {
   EXPECT_NE(GradeOf(map, answers), Grade::kBad);
 }
 
+TEST(Summary, IsBadWhileRecordsAreDamagedOnAllNodes) {
+  auto answers = Answers();
+  answers[1].notice = "Counter/x is damaged";
+  EXPECT_EQ(GradeOf(Cluster(), answers), Grade::kWarning);
+  answers[1].losses = 1;
+  EXPECT_EQ(GradeOf(Cluster(), answers), Grade::kBad);
+  EXPECT_EQ(Summary(MakeStatusReport(Cluster(), answers)), "b: Counter/x is damaged.");
+}
+
 TEST(Summary, IsBadWhileWritesWouldWaitForAReplicaThatCatchesUp) {
   auto map = Cluster();
   map.shards[0].isr = {1};
