@@ -178,9 +178,9 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const Peer& peer) {
 void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
   PeerHealth& health = local_shards_.health();
   health.OnOwnTick(now, late);
-  // Ticks fall into step with regular pauses, and then show only a small part of a short one. So a
-  // loop that is late at all is also timed at random moments between them.
-  if (health.ReportFor(0).late > kLateAtAll) {
+  // Ticks fall into step with regular pauses or methods, and then show only a small part of a short
+  // one. So a loop that is busy, or late at all, is also timed at random moments between them.
+  if (const auto own = health.ReportFor(0); own.late > kLateAtAll || own.busy_percent >= 25) {
     const absl::Duration delay =
         Ticker::kTick * static_cast<int64_t>(self_.host.random().Below(100)) / 100;
     self_.tasks.add(self_.host.timer().afterDelay(ToKj(delay)).then([this, due = now + delay] {

@@ -108,6 +108,10 @@ TEST_P(BusyShardsTest, SpreadOutAlthoughCallsQueueUp) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return MostOnOneNode() == 2; }, absl::Seconds(25)))
       << cluster_->Describe();
   EXPECT_EQ(LoggedMoves(), 2u);
+  for (const std::string& line : cluster_->world().log().lines()) {
+    if (line.find("is much slower") == line.npos) continue;
+    EXPECT_THAT(line, ::testing::HasSubstr("a worker is late")) << "only its load may be blamed";
+  }
   StopAndCheck(traffic_);
 }
 
