@@ -383,15 +383,19 @@ void Founding::FoundAlone() {
 void Founding::Accepted(ValuePtr value) {
   auto state = StateOf(*value);
   auto accepted = shell_.voter().AcceptFounding(BallotOf(self_.name(), state->cluster), value);
-  tasks_.add(accepted.then([this, value](bool accepted) {
-    if (!accepted) {
-      self_.log().Error("the founding value was not accepted here");
-      attempt_.reset();
-      alone_under_way_ = false;
-      return;
-    }
-    owner_.OnFounded(value);
-  }));
+  auto finish = [this, value](bool accepted) {
+    if (accepted) return owner_.OnFounded(value);
+    self_.log().Error("the founding value was not accepted here");
+    attempt_.reset();
+    alone_under_way_ = false;
+  };
+  // The disk has failed. The value may be on it all the same, so the attempt cannot be given up.
+  auto try_again = [this, value](kj::Exception&&) {
+    tasks_.add(self_.host.timer().afterDelay(KjWait(kTick)).then([this, value] {
+      if (maps_.map() == nullptr) Accepted(value);
+    }));
+  };
+  tasks_.add(accepted.then(kj::mv(finish), kj::mv(try_again)));
 }
 
 void Founding::BeginAttempt(const std::vector<Member>& seen) {
