@@ -81,7 +81,7 @@ TEST_P(LogTest, AFailedFlushPlantsNoDamageForTheNextLossOfPower) {
     for (int i = 0; i < 1000 && !is_written(); ++i) cluster_->Run(absl::Milliseconds(1));
     ASSERT_TRUE(is_written() && !IsFlushed("a", "doomed"));
     DiskOf("a").Set(SimDiskFault::kFail);
-    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->WhyEnded("a").empty(); }));
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has("a"); }));
   }
   ASSERT_FALSE(DiskOf("a").log().files().rbegin()->second.only_cached.empty());
   DiskOf("a").Clear(SimDiskFault::kFail);
