@@ -192,7 +192,8 @@ absl::Status NodeDisk::Read() {
     const auto files = machine_.log_files()->List();
     if (!files.ok()) return files.status();
     first_file_ = files->empty() ? std::max<uint64_t>(noted_.end.file, 1) : files->front();
-    if (!noted_.files.empty()) first_file_ = std::min(first_file_, noted_.files.begin()->first);
+    // The note says nothing of older files, which a checkpoint has replaced.
+    if (!noted_.files.empty()) first_file_ = noted_.files.begin()->first;
   }
   LogPlace end{log, sealed || lost_seal ? first_file_ : 0};
   if (noted_.end.file >= first_file_) end = noted_.end;
@@ -230,8 +231,8 @@ Task<void> NodeDisk::Rebuild() {
   if (rebuild_) co_await Fail(Failed(absl::StrCat("its copy is damaged, too, after: ", damage_)));
 }
 
-// The log stays until all checkpoints are flushed, so a crash only makes the next start do this
-// again.
+// The log counts until all checkpoints are flushed, so a crash only makes the next start do this
+// again. Its files stay until the next checkpoint of the node.
 Task<void> NodeDisk::RewriteShards(SharedMap map, ReplicaId self, size_t resident_bytes) {
   const uint64_t sequence = stored_.last_sequence() + 1;
   for (ShardId shard = 0; shard < map->shards.size(); ++shard) {
@@ -252,7 +253,6 @@ Task<void> NodeDisk::RewriteShards(SharedMap map, ReplicaId self, size_t residen
   co_await log_->BeginFile(host_);
   // The seal's write replaces the log and ends the gaps in one step, because a gap may be its own.
   co_await WriteSeal(log_->file());
-  co_await RemoveLogFilesBefore(machine_, first_file_);
   stored_ = {};
   const absl::Status read = stored_.ReadCheckpoints(records_);
   if (!read.ok()) co_await Fail(Failed(std::string(read.message())));

@@ -8,6 +8,7 @@
 
 #include "disk_process_fixture.h"
 #include "hello.troupe.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -96,14 +97,17 @@ TEST_F(DefaultProcessTest, ALoneNodeDoesNotGoOnFromALogThatWasCutShortAfterItsSt
   for (int i = 0; i < 50; ++i) Greet("k");
   StopNode(0);
   const std::string log = DataOf(0) + "/log/000000000001.wal";
-  std::filesystem::copy_file(log, directory_ + "/whole");
   std::filesystem::resize_file(log, 3000);
   nodes_->Start(0);
   AwaitLogOf(0, "but can be read only up to byte");
+  EXPECT_TRUE(std::filesystem::exists(log));
+  // The damage is remembered, although the node has begun a new log.
   nodes_->Kill(0, SIGKILL);
-  std::filesystem::rename(directory_ + "/whole", log);
   StartAgain(0);
-  EXPECT_EQ(Greet("k"), 51u);
+  auto greeting = client_->Get<Greeter>("k").WithDeadline(absl::Seconds(3)).Greet("x").AsPromise();
+  EXPECT_THAT(Await(greeting.then([](auto&&) { return std::string("answered"); },
+                                  [](kj::Exception&& e) { return Words(e); })),
+              HasSubstr("troupe salvage"));
 }
 
 TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
