@@ -40,9 +40,10 @@ void RequireAllTypes(const ClusterState& map, const std::map<ShardId, ActorId>& 
 }
 
 // A node with a data directory keeps a type in memory only if that is marked `memory_only` (P1.7).
-// Nodes without one name such types in their answers.
+// Where such types do not stand beside durable ones, the nodes name them in their answers.
 std::set<uint64_t> MemoryOnlyBesideDisks(const ClusterState& map) {
   std::set<uint64_t> types;
+  if (!map.IsOnDisk()) return types;
   for (const NodeEntry& node : map.nodes) {
     if (node.storage.IsZero()) continue;
     for (const uint64_t id : node.types) {

@@ -13,6 +13,7 @@
 #include "troupe/queries/repairs.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
+#include "vault.h"
 
 namespace troupe {
 namespace {
@@ -549,18 +550,18 @@ TEST_P(BackupTest, DecidesTheTransactionOfASingleActor) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BackupTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
 
-// The coffers are marked `memory_only`, and the sluices are not.
+// The coffers are marked `memory_only`, and the vaults are not.
 class MemoryOnlyBackupTest : public BackupTest {
  protected:
-  enum class Sluices : uint8_t { kInMemory, kOnDisk };
-  void StartMixed(Sluices sluices) {
+  enum class Vaults : uint8_t { kInMemory, kOnDisk };
+  void StartMixed(Vaults vaults) {
     End();
     registry_ = Registry();
     registry_.Host<CofferActor>({.memory_only = true});
-    registry_.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); },
-                                {.durable = sluices == Sluices::kOnDisk});
+    registry_.Host<VaultActor>({.durable = vaults == Vaults::kOnDisk});
     Start({"a", "b", "c"});
     cluster_->Await(At("secret").Post("hidden"));
+    cluster_->Await(client_->Get<Vault>("public").Deposit(1));
     cluster_->Run(absl::Seconds(1));
   }
   // Returns all bytes of a backup.
@@ -577,17 +578,18 @@ class MemoryOnlyBackupTest : public BackupTest {
 };
 
 TEST_P(MemoryOnlyBackupTest, HasNoTraceOfThemUnlessAsked) {
-  for (const Sluices sluices : {Sluices::kInMemory, Sluices::kOnDisk}) {
-    StartMixed(sluices);
+  for (const Vaults vaults : {Vaults::kInMemory, Vaults::kOnDisk}) {
+    StartMixed(vaults);
     EXPECT_THAT(Take({}), testing::AllOf(HasSubstr("secret"), HasSubstr("hidden")));
     EXPECT_THAT(Take({.without_memory_only = true}),
-                testing::Not(testing::AnyOf(HasSubstr("secret"), HasSubstr("hidden"))));
+                testing::AllOf(HasSubstr("public"), testing::Not(HasSubstr("secret")),
+                               testing::Not(HasSubstr("hidden"))));
     EXPECT_EQ(backup_.backup().info.lacks, "");
   }
 }
 
 TEST_P(MemoryOnlyBackupTest, IsNotStoppedByTheirLoss) {
-  StartMixed(Sluices::kOnDisk);
+  StartMixed(Vaults::kOnDisk);
   for (const char* node : {"a", "b", "c"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const char* node : {"a", "b", "c"}) cluster_->Restart(node);
   cluster_->Run(absl::Seconds(10));
