@@ -140,7 +140,7 @@ absl::Status JoinRequester::Load() {
 void JoinRequester::GiveUpVote(const std::string& why) {
   self_.log().Error(
       "files of this node are damaged: it keeps its replicas, but votes only when it is admitted "
-      "anew; check its disk",
+      "again; check its disk",
       {{"damage", why}});
   if (self_.copy_of.IsZero()) {
     self_.copy_of = self_.storage;
