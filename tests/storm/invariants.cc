@@ -209,8 +209,12 @@ void Invariants::CheckLoss(ShardId id, const ClusterState& older, const ClusterS
   }
 }
 
-bool Invariants::Healed(absl::Duration limit) {
-  if (cluster_.AwaitStable(limit)) return true;
+bool Invariants::Healed(absl::Duration limit, const std::function<void()>& meanwhile) {
+  const auto is_stable = [&] {
+    meanwhile();
+    return cluster_.stable();
+  };
+  if (cluster_.RunUntil(is_stable, limit)) return true;
   problem_("healing", absl::StrCat("the cluster has not recovered ", absl::FormatDuration(limit),
                                    " after healing: ", cluster_.Describe()));
   return false;

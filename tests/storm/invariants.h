@@ -53,8 +53,8 @@ class Invariants {
   // got answers, and the cluster map shows the shard as LOST.
   bool lost() const { return lost_; }
   // Waits until all nodes are ready and every shard has all its replicas. If that takes longer than
-  // `limit`, reports a problem and returns false.
-  bool Healed(absl::Duration limit);
+  // `limit`, reports a problem and returns false. Calls `meanwhile` between the events.
+  bool Healed(absl::Duration limit, const std::function<void()>& meanwhile);
 
  private:
   bool TakeMap(const std::string& node, const SharedMap& map);

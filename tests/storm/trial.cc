@@ -75,7 +75,7 @@ class Trial final : public SimRun {
 
   bool Found() override {
     PlayPrefix(Prefix::Begins::kFounding);
-    return !over() && invariants_->Healed(kHealingLimit) && !over();
+    return !over() && Heals() && !over();
   }
 
   void Strike() override {
@@ -88,14 +88,22 @@ class Trial final : public SimRun {
   bool Heal() override {
     if (over()) return false;
     stage_->HealAll();
-    // Shards do without a disk that is much slower than the others (P3.25), so an operator replaces
-    // one that the log names.
+    return Heals();
+  }
+
+  // Shards do without a disk that is much slower than the others (P3.25), so an operator replaces
+  // each one as soon as the log names it.
+  bool Heals() {
     auto& world = cluster_->world();
-    for (const auto& [name, usual] : slow_disks_) {
-      if (world.log().Contains(name + " is much slower than the other nodes: its disk takes"))
-        world.disk(name).write_max = usual;
-    }
-    return invariants_->Healed(kHealingLimit);
+    absl::Time look_at = world.Now();
+    return invariants_->Healed(kHealingLimit, [&] {
+      if (world.Now() < look_at) return;
+      look_at = world.Now() + absl::Seconds(1);
+      for (const auto& [name, usual] : slow_disks_) {
+        if (world.log().Contains(name + " is much slower than the other nodes: its disk takes"))
+          world.disk(name).write_max = usual;
+      }
+    });
   }
 
   void PlayPrefix(Prefix::Begins when) {
