@@ -259,7 +259,7 @@ TEST_P(ColdModulesTest, RemindersThatAreDueTogetherLetCallsPass) {
     longest = std::max(longest, cluster_->world().Now() - began);
   }
   EXPECT_EQ(WokenOnce(), kDue);
-  EXPECT_LT(longest, absl::Milliseconds(400));
+  EXPECT_LT(longest, absl::Milliseconds(100));
 }
 
 TEST_P(ColdModulesTest, OneWayCallsWakeOnlySomeColdActorsAtATime) {

@@ -174,7 +174,7 @@ TEST_P(MemoryTest, ThatIsFullRefusesWhatGrowsAndKeepsTheRestGoing) {
   const int filled = FillUp();
   EXPECT_NEAR(filled, 152, 8);
   cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(Status(), HasSubstr("the memory of this node is full ("));
+  EXPECT_THAT(Status(), HasSubstr("The memory is full on a, b and c"));
   EXPECT_THAT(Try(At("new").Count()), HasSubstr(kFull));
   EXPECT_THAT(Try(At(0).Fill(2 * kActorBytes)), HasSubstr(" has been undone, because it needs "));
   EXPECT_EQ(SizeOf("h0"), kActorBytes);
