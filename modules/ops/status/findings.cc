@@ -373,10 +373,12 @@ void FindRefusedWrites(const StatusReport& report, std::vector<Finding>& out) {
     return node.answer.memory_is_full && node.state != "down" && node.replicas > 0;
   });
   if (!full.empty()) {
+    // The notice has the figures and the advice.
+    const NodeRow& first = *std::ranges::find(report.nodes, full.front(), &NodeRow::name);
     out.push_back({Grade::kBad,
                    absl::StrCat("The memory is full on ", JoinNames(full),
                                 ", so calls that make actors grow are refused"),
-                   "Erase actors, add nodes, or give the nodes more memory"});
+                   absl::StrCat(first.name, " reports that ", first.answer.notice)});
   }
 }
 
