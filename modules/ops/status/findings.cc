@@ -403,11 +403,12 @@ void FindAbandonedTypes(const StatusReport& report, std::vector<Finding>& out) {
 
 void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   if (report.suspended > 0) {
-    out.push_back({Grade::kWarning,
-                   absl::StrCat(Count(report.suspended, "actor"),
-                                report.suspended == 1 ? " is" : " are", " suspended"),
-                   "`troupe status` lists the reasons. Deploy a corrected program, or run `troupe "
-                   "resume TYPE/KEY`"});
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(Count(report.suspended, "actor"), report.suspended == 1 ? " is" : " are",
+                      " suspended"),
+         "`troupe status` lists the reasons. Remove the cause, for example by a corrected "
+         "program or more memory, or run `troupe resume TYPE/KEY`"});
   }
   const LongTurn* longest = nullptr;
   for (const NodeRow& node : report.nodes) {
