@@ -19,17 +19,24 @@ constexpr absl::Duration kOfferPatience = absl::Seconds(1);
 
 // Returns true if no node is leaving, and every shard that can have replicas has all of them in
 // sync. The replicas of `giver` may be learners: a worker that is too busy loses them (P3.25), and
-// must still be able to give shards away.
-bool IsCalm(const ClusterState& map, ReplicaId giver) {
+// must still be able to give shards away. So may those of other nodes, if the map is still that of
+// version `before`. They are then left out, too, and not about to join.
+bool IsCalm(const ClusterState& map, ReplicaId giver, uint64_t before) {
   const auto drains = [](const NodeEntry& node) { return node.state == NodeState::kDraining; };
   if (std::ranges::any_of(map.nodes, drains)) return false;
   const ReplicaNodes replica_nodes(map);
   const std::vector<size_t> wanted = ReplicasWanted(map, replica_nodes);
+  ReplicaSet left_out = {giver};
+  for (ShardId id = 0; id < map.shards.size() && map.version == before; ++id) {
+    const size_t in_sync = map.shards[id].isr.size();
+    if (in_sync >= map.min_isr(id) && in_sync < wanted[map.RoleOf(id)])
+      left_out = Union(left_out, map.shards[id].learners);
+  }
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
     if (shard.state != ShardState::kActive) continue;
-    const size_t own = Contains(shard.learners, giver);
-    if (shard.learners.size() > own || shard.isr.size() + own < wanted[map.RoleOf(id)])
+    if (!Difference(shard.learners, left_out).empty() ||
+        shard.isr.size() + shard.learners.size() < wanted[map.RoleOf(id)])
       return false;
     if (!std::ranges::all_of(shard.isr,
                              [&](ReplicaId replica) { return replica_nodes.IsUp(replica); }))
@@ -101,7 +108,9 @@ LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
                                     const LoadMeasurement& measured) {
   const bool busy = loads_.Add(now, map, measured) >= kBusy;
   const ReplicaSet before = std::exchange(others_, OtherHostingNodes(map, self_));
-  const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map, self_);
+  const bool counts =
+      busy && others_ == before && map.IsUp(self_) && IsCalm(map, self_, measured_version_);
+  measured_version_ = map.version;
   busy_periods_ = counts ? std::min(busy_periods_ + 1, kBusyPeriods) : 0;
   attempt_.reset();
   std::erase_if(peers_, [&](const auto& peer) { return map.FindBoot(peer.first) == nullptr; });
@@ -172,9 +181,9 @@ LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, Replic
   // before, the shard would otherwise count twice.
   const WorkerShare here = loads_.TotalWithout(now, map, message.shard) + loads_.rise();
   const bool for_load = message.kind == kOfferForLoad;
-  const bool accepts = for_load
-                           ? MoveGains(message.load, here, message.shard_load) && IsCalm(map, from)
-                           : MoveIsHarmless(message.load, here, message.shard_load);
+  const bool accepts =
+      for_load ? MoveGains(message.load, here, message.shard_load) && IsCalm(map, from, map.version)
+               : MoveIsHarmless(message.load, here, message.shard_load);
   if (!accepts) return reply;
   loads_.Expect(now, message.shard, message.shard_load);
   if (for_load) stays_until_[message.shard] = now + kStay;
@@ -192,7 +201,7 @@ void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, ReplicaId 
   const std::optional<WantedMove> offered = attempt_ ? attempt_->offered : std::nullopt;
   if (!offered || offered->shard != shard || offered->to != from) return;
   attempt_.reset();
-  if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map, self_)) return;
+  if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map, self_, measured_version_)) return;
   busy_periods_ = kBusyPeriods - kPeriodsBetweenMoves;
   stays_until_[shard] = now + kOfferAgain;
   out.move_for_load = {shard, from, message.shard_load, loads_.Total(now, map), message.load};

@@ -124,8 +124,9 @@ class LoadBalance {
   const size_t worker_;
   const size_t workers_;
   ShardLoads loads_;
-  int busy_periods_ = 0;  // Counts only measurements while the cluster was calm.
-  ReplicaSet others_;     // The other UP nodes with actor types, at the last measurement.
+  uint64_t measured_version_ = 0;  // Of the map at the last measurement.
+  int busy_periods_ = 0;           // Counts only measurements while the cluster was calm.
+  ReplicaSet others_;              // The other UP nodes with actor types, at the last measurement.
   std::map<ReplicaId, Peer> peers_;
   std::map<ShardId, absl::Time> stays_until_;
 

@@ -126,12 +126,39 @@ TEST_P(BusyShardsTest, SpreadOutAlthoughANodeIsKilled) {
   cluster_->Kill(victim);
   cluster_->Run(absl::Seconds(2));
   cluster_->Restart(victim);
-  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  cluster_->Run(absl::Seconds(5));
+  cluster_->Run(absl::Seconds(7));
   EXPECT_EQ(LoggedMoves(), 1u) << "a shard moved for its load right after the failover";
+  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   cluster_->Run(absl::Seconds(25));
   EXPECT_EQ(MostOnOneNode(), 1u) << cluster_->Describe();
   ExpectNoMovesFor(absl::Seconds(20));
+  StopAndCheck(traffic_);
+}
+
+// The other shards go on without both busy nodes (P3.25), so neither finds all replicas in sync.
+TEST_P(BusyShardsTest, SpreadOutFromTwoNodesThatAreLeftOut) {
+  auto options = SlowTurns();
+  options.config.shards = 40;
+  options.world.work.turn = absl::Milliseconds(20);
+  Start({"a", "b", "c", "d", "e"}, options);
+  cluster_->Run(absl::Seconds(3));
+  std::map<std::string, size_t> counts;
+  std::vector<std::string> quiet;
+  const SharedMap map = cluster_->NewestMap();
+  for (const auto& [shard, key] : sim::KeysOfAllShards(capnp::typeId<Counter>(), *map, "k")) {
+    const std::string node = cluster_->PrimaryOf(CounterId(key));
+    if (node > "b") quiet.push_back(key);
+    if (node > "b" || ++counts[node] > 3) continue;
+    busy_.push_back(key);
+    Drive(traffic_, key);
+  }
+  for (size_t i = 0; i < 400 && LoggedMoves() == 0; ++i) {
+    Add(quiet[i % quiet.size()]);
+    cluster_->Run(absl::Milliseconds(50));
+  }
+  for (const std::string node : {"a", "b"})
+    EXPECT_TRUE(cluster_->world().log().Contains(node + " is much slower"));
+  EXPECT_GT(LoggedMoves(), 0u) << cluster_->Describe();
   StopAndCheck(traffic_);
 }
 
