@@ -19,6 +19,7 @@ namespace {
 // A file grows in steps, so that few flushes have to record a new size, and so that a full disk is
 // noticed before a write, instead of by a flush.
 constexpr uint64_t kGrowthBytes = 2 << 20;
+constexpr size_t kPageBytes = 4096;
 
 absl::Status LogFailure(const char* doing, const std::string& path, int error = errno) {
   const std::string text = absl::StrCat(doing, " ", path, ": ", ErrnoText(error));
@@ -92,17 +93,28 @@ absl::StatusOr<std::vector<uint64_t>> PosixLogFiles::List() {
   return files;
 }
 
+// A page with a bad sector reads as zeros, so its blocks count as damaged. But if no data follows
+// it, they would look like a torn write, so that is an error.
 absl::StatusOr<std::string> PosixLogFiles::Read(uint64_t file) {
   const OwnFd fd = OpenWaiting(PathOf(file), O_RDONLY);
   struct stat info = {};
   if (!fd || ::fstat(fd.get(), &info) != 0) return LogFailure("open", PathOf(file));
   std::string bytes(static_cast<size_t>(info.st_size), '\0');
-  for (size_t have = 0; have < bytes.size();) {
+  size_t after_bad_page = 0;
+  for (size_t have = 0, step = bytes.size(); have < bytes.size();) {
+    const size_t size = std::min(step, bytes.size() - have);
     const ssize_t got =
-        Retrying([&] { return ::read(fd.get(), &bytes[have], bytes.size() - have); });
-    if (got <= 0) return LogFailure("read", PathOf(file), got == 0 ? EIO : errno);
-    have += static_cast<size_t>(got);
+        Retrying([&] { return ::pread(fd.get(), &bytes[have], size, static_cast<off_t>(have)); });
+    if (got > 0) {
+      have += static_cast<size_t>(got);
+    } else if (got == 0 || errno != EIO) {
+      return LogFailure("read", PathOf(file), got == 0 ? EIO : errno);
+    } else if (std::exchange(step, kPageBytes) == kPageBytes) {
+      have = after_bad_page = have + size;
+    }
   }
+  if (after_bad_page != 0 && bytes.find_first_not_of('\0', after_bad_page) == std::string::npos)
+    return LogFailure("read", PathOf(file), EIO);
   return bytes;
 }
 

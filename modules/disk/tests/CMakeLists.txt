@@ -1,5 +1,5 @@
-# The second test replaces a function of the C library, so each is a program of its own.
-foreach(test rocks_record_files_test rocks_record_store_test)
+# Two of these tests replace functions of the C library, so each is a program of its own.
+foreach(test bad_sector_test rocks_record_files_test rocks_record_store_test)
   troupe_test(disk_${test} SOURCES ${test}.cc DEPENDS troupe::disk)
 endforeach()
 add_executable(troupe-savings-core $<TARGET_OBJECTS:troupe-savings>)
