@@ -7,7 +7,6 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/membership/map/removal.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/printable.h"
 
@@ -92,7 +91,8 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
 
 void CountShards(const ClusterState& map, StatusReport& report) {
   for (const auto& node : map.nodes) {
-    if (HasForkedReplica(map, node.boot)) report.forked_nodes.push_back(node.name);
+    const auto is_forked = [&](const auto& shard) { return Contains(shard.forked, node.boot); };
+    if (std::ranges::any_of(map.shards, is_forked)) report.forked_nodes.push_back(node.name);
     report.nodes_up += node.state == NodeState::kUp;
     report.hosting_nodes_up += node.state == NodeState::kUp && node.hosts();
   }
