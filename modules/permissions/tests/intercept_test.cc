@@ -83,6 +83,8 @@ class InterceptTest : public ClusterFixture {
   void Begin(std::vector<std::string> nodes = {"a", "b", "c"}) {
     registry_.Intercept(witness_);
     Start(std::move(nodes));
+    // The shards have started then, and a client that came before the founding has dialed again.
+    cluster_->Run(absl::Milliseconds(500));
   }
   Relay::Ref At(const std::string& key, const std::string& user = "ann") {
     auto ref = client_->Get<Relay>(key);
