@@ -7,6 +7,10 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kTidyEvery = absl::Seconds(1);
+// All shards are due in the same tick, and calls would wait for all their checkpoints. So a shard
+// leaves its own to a later tick if this one has lasted long already.
+constexpr absl::Duration kTidyingInTickMax = absl::Milliseconds(3);
+constexpr absl::Duration kTidyPutOffMax = absl::Seconds(2);
 // For each such amount of a node's memory, the shards of a durable shard set may together keep one
 // idle object. Further idle objects stay only briefly. Otherwise the objects of actors that are
 // called only once would keep the node short of memory for ever.
@@ -90,7 +94,10 @@ void ShardStorage::Tick(absl::Time now) {
   if (!durable_ || restoring_) return;
   cold_.Tick();
   Evict();
-  waits_to_tidy_ = now >= next_tidy_ && disk_.WritesManyImages();
+  const auto tick_is_long = [&] {
+    return now < next_tidy_ + kTidyPutOffMax && clock_.Now() > now + kTidyingInTickMax;
+  };
+  waits_to_tidy_ = now >= next_tidy_ && (disk_.WritesManyImages() || tick_is_long());
   if (now < next_tidy_ || waits_to_tidy_) return;
   next_tidy_ = now + kTidyEvery;
   owner_.Do([&](auto& out) { replica_.Tidy(now, out); });

@@ -6,13 +6,17 @@
 namespace troupe {
 namespace {
 
-// Wakes begin only at ticks, so with a target below two ticks the worker would run out of work.
-constexpr absl::Duration kWakeDelayTarget = absl::Milliseconds(20);
-constexpr double kWakeWindowMin = 4;
+// The delay that wakes may cause is twice the time of the fastest, because each may have to wait
+// for the flush before its own, but within these limits. With less than a tick, the worker would
+// often run out of work.
+constexpr absl::Duration kWakeDelayMin = absl::Milliseconds(10);
+constexpr absl::Duration kWakeDelayMax = absl::Milliseconds(20);
+constexpr double kWakeWindowMin = 2;
 constexpr double kWakeWindowMax = 1024;
 // The change of the window for each wake. A whole window of late wakes halves it.
 constexpr double kWakeWindowFalls = 0.5;
 constexpr double kWakeWindowRises = 0.125;
+constexpr absl::Duration kWakesAreSlowerAfter = absl::Seconds(2);
 constexpr absl::Duration kWakePeriod = absl::Milliseconds(250);
 // So that a single reminder of one shard does not wait behind the floods of the others.
 constexpr absl::Duration kWakeOutOfTurnAfter = absl::Seconds(1);
@@ -34,7 +38,7 @@ size_t WakeWindow::Allow(absl::Time now, int64_t tick, ShardId shard, absl::Time
   }
   if (now > last_wake_ + kWakesForgottenAfter) {
     size_ = kFirstSize;
-    std::ranges::fill(fastest_, absl::InfiniteDuration());
+    std::ranges::fill(paths_, Path());
   }
   if (std::exchange(tick_, tick) != tick) {
     if (!std::exchange(later_shard_waits_, false)) first_shard_ = 0;
@@ -59,16 +63,19 @@ WakeWindow::Wake WakeWindow::Begin(absl::Time now, ShardId shard) {
 
 void WakeWindow::OnSafe(absl::Time now, const Wake& wake, StorageMedium medium) {
   const absl::Duration took = now - wake.began;
-  absl::Duration& fastest = fastest_[static_cast<size_t>(medium)];
-  fastest = std::min(fastest, took);
-  if (took <= fastest + kWakeDelayTarget) {
+  Path& path = paths_[static_cast<size_t>(medium)];
+  const absl::Duration fastest = path.fastest = std::min(path.fastest, took);
+  if (took <= fastest + std::clamp(2 * fastest, kWakeDelayMin, kWakeDelayMax)) {
+    path = {fastest};
     // A window that was not full says nothing about a larger one.
     if (last_full_ >= wake.began) size_ = std::min(size_ + kWakeWindowRises, kWakeWindowMax);
   } else if (size_ > kWakeWindowMin) {
     size_ = std::max(size_ - kWakeWindowFalls, kWakeWindowMin);
   } else {
+    path.late_since = std::min(path.late_since, now);
+    path.fastest_late = std::min(path.fastest_late, took);
     // So few wakes are not the cause. A disk has become slower, or the callers fill the queues.
-    fastest = took;
+    if (now >= path.late_since + kWakesAreSlowerAfter) path = {path.fastest_late};
   }
 }
 

@@ -34,12 +34,17 @@ class WakeWindow {
   void End(const Wake& wake);  // Must be called once for each wake, also for one that is dropped.
 
  private:
-  static constexpr double kFirstSize = 16;
+  static constexpr double kFirstSize = 8;
   size_t Room() const;
 
   double size_ = kFirstSize;
-  // For each StorageMedium: how long a wake takes that waits in no queue.
-  absl::Duration fastest_[2] = {absl::InfiniteDuration(), absl::InfiniteDuration()};
+  struct Path {
+    absl::Duration fastest = absl::InfiniteDuration();  // A wake that has waited in no queue.
+    // Since when all wakes were late although the window was smallest, and the fastest of these.
+    absl::Time late_since = absl::InfiniteFuture();
+    absl::Duration fastest_late = absl::InfiniteDuration();
+  };
+  Path paths_[2];  // For each StorageMedium.
   absl::Time last_wake_ = absl::InfinitePast();
   absl::Time last_full_ = absl::InfinitePast();
 

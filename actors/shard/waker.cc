@@ -108,10 +108,14 @@ void Waker::Begin(const ActorId& actor, OpenWakes::By cause, kj::Function<void(A
     auto has_run = kj::evalLater([&slice = worker_.slice()]() -> kj::Promise<void> {
       return slice.saturated() ? slice.NextLook(TurnSlice::Actor::kHasRun) : kj::READY_NOW;
     });
+    // The turn takes several events, and only its end puts its change into a batch.
+    if (timed != nullptr) has_run = has_run.then([] { return kj::evalLast([] {}); });
     ends_.add(has_run.then([this, tokens, timed] {
-      shard_.Hold({shard_.next_batch.number}, [this, tokens, timed](bool safe) {
+      const SafePoint needed{shard_.next_batch.number};
+      const bool flushes = storage_.durable() && !shard_.IsSafe(needed);
+      shard_.Hold(needed, [this, tokens, timed, flushes](bool safe) {
         if (!safe) return;
-        const auto medium = storage_.durable() ? StorageMedium::kDisk : StorageMedium::kMemory;
+        const auto medium = flushes ? StorageMedium::kDisk : StorageMedium::kMemory;
         if (timed != nullptr) timed->window->OnSafe(clock_.Now(), timed->wake, medium);
         owner_.OnWakeEnded();
       });

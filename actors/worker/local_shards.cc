@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -247,13 +248,26 @@ Task<void> LocalShards::WriteCheckpoints() {
   const auto is_being_read = [this](ShardId shard) {
     return disk_.IsLogged(shard) && (Find(shard) == nullptr || Find(shard)->restoring());
   };
+  // Many small images take long to gather. Calls must not wait for that, so it gets only a share of
+  // the worker's time.
+  constexpr absl::Duration kWorkAtOnce = absl::Milliseconds(2);
+  constexpr int kPausesPerWork = 3;
   size_t written = 0;
+  absl::Duration worked;
   for (ShardId shard = 0; shard < disk_.shard_count(); ++shard) {
     while (is_being_read(shard)) co_await self_.host.timer().afterDelay(kLookAgain);
     if (!disk_.IsLogged(shard)) continue;
-    Find(shard)->Checkpoint(self_.Now());
-    if (disk_.WritesManyImages() || ++written % kReplicasAtOnce == 0)
+    const absl::Time began = self_.Now();
+    Find(shard)->Checkpoint(began);
+    worked += self_.Now() - began;
+    if (worked >= kWorkAtOnce) {
+      auto pause = self_.host.timer().afterDelay(
+          ToKj(std::min(kPausesPerWork * std::exchange(worked, {}), 10 * kWorkAtOnce)));
       co_await disk_.WriteCheckpoints();
+      co_await pause;
+    } else if (disk_.WritesManyImages() || ++written % kReplicasAtOnce == 0) {
+      co_await disk_.WriteCheckpoints();
+    }
   }
   co_await disk_.WriteCheckpoints();
 }
