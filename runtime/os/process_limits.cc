@@ -94,6 +94,12 @@ uint64_t PrivateMemory(int statm) {
 }
 
 uint64_t TrimHeap(int statm) {
+  // By default, the allocator learns to keep large blocks, up to 64 MiB in the heap of each thread,
+  // where no other thread can use them and trimming does not reach them. That is faster, but a
+  // process that has once been short of memory cannot afford it.
+  constexpr int kReturnedBlockBytes = 1 << 20;
+  ::mallopt(M_MMAP_THRESHOLD, kReturnedBlockBytes);
+  ::mallopt(M_TRIM_THRESHOLD, 2 * kReturnedBlockBytes);
   ::malloc_trim(0);
   // If the program has another allocator than that of the C library, these numbers are 0.
   const struct mallinfo2 heap = ::mallinfo2();
