@@ -62,6 +62,15 @@ WakeWindow::Wake WakeWindow::Begin(absl::Time now, ShardId shard) {
 }
 
 void WakeWindow::OnSafe(absl::Time now, const Wake& wake, StorageMedium medium) {
+  last_safe_ = now;
+  Measure(now, wake, medium);
+}
+
+void WakeWindow::OnSafeAtOnce(absl::Time now, const Wake& wake) {
+  if (now > last_safe_ + kWakesForgottenAfter) Measure(now, wake, StorageMedium::kMemory);
+}
+
+void WakeWindow::Measure(absl::Time now, const Wake& wake, StorageMedium medium) {
   const absl::Duration took = now - wake.began;
   Path& path = paths_[static_cast<size_t>(medium)];
   const absl::Duration fastest = path.fastest = std::min(path.fastest, took);

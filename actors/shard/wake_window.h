@@ -31,11 +31,15 @@ class WakeWindow {
   };
   Wake Begin(absl::Time now, ShardId shard);
   void OnSafe(absl::Time now, const Wake& wake, StorageMedium medium);  // Measures its delay.
+  // Like OnSafe(), for a wake that had no change to wait for. It has passed fewer queues than a
+  // call, so it counts only while there are no other wakes.
+  void OnSafeAtOnce(absl::Time now, const Wake& wake);
   void End(const Wake& wake);  // Must be called once for each wake, also for one that is dropped.
 
  private:
   static constexpr double kFirstSize = 8;
   size_t Room() const;
+  void Measure(absl::Time now, const Wake& wake, StorageMedium medium);
 
   double size_ = kFirstSize;
   struct Path {
@@ -46,6 +50,7 @@ class WakeWindow {
   };
   Path paths_[2];  // For each StorageMedium.
   absl::Time last_wake_ = absl::InfinitePast();
+  absl::Time last_safe_ = absl::InfinitePast();  // The last call of OnSafe().
   absl::Time last_full_ = absl::InfinitePast();
 
   // Only the wakes of this period and the one before count, because older ones are stuck.

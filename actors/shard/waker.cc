@@ -112,11 +112,12 @@ void Waker::Begin(const ActorId& actor, OpenWakes::By cause, kj::Function<void(A
     if (timed != nullptr) has_run = has_run.then([] { return kj::evalLast([] {}); });
     ends_.add(has_run.then([this, tokens, timed] {
       const SafePoint needed{shard_.next_batch.number};
-      const bool flushes = storage_.durable() && !shard_.IsSafe(needed);
-      shard_.Hold(needed, [this, tokens, timed, flushes](bool safe) {
+      const bool waits = timed != nullptr && !shard_.IsSafe(needed);
+      if (timed != nullptr && !waits) timed->window->OnSafeAtOnce(clock_.Now(), timed->wake);
+      shard_.Hold(needed, [this, tokens, timed, waits](bool safe) {
         if (!safe) return;
-        const auto medium = flushes ? StorageMedium::kDisk : StorageMedium::kMemory;
-        if (timed != nullptr) timed->window->OnSafe(clock_.Now(), timed->wake, medium);
+        const auto medium = storage_.durable() ? StorageMedium::kDisk : StorageMedium::kMemory;
+        if (waits) timed->window->OnSafe(clock_.Now(), timed->wake, medium);
         owner_.OnWakeEnded();
       });
     }));

@@ -60,6 +60,21 @@ TEST(WakeWindow, KeepsTheQueueShortAndTheWorkerBusyWhateverAWakeCosts) {
   }
 }
 
+TEST(WakeWindow, IsNotWidenedByWakesWithoutAChangeWhileOthersAreLate) {
+  WakeWindow window;
+  absl::Time now = absl::UnixEpoch();
+  size_t allowed = 0;
+  for (int tick = 0; tick < 30; ++tick, now += absl::Milliseconds(50)) {
+    allowed = window.Allow(now, tick, 0, now);
+    std::vector<WakeWindow::Wake> wakes(allowed);
+    for (auto& wake : wakes) wake = window.Begin(now, 0);
+    window.OnSafe(now + absl::Milliseconds(tick == 0 ? 1 : 40), wakes[0], StorageMedium::kDisk);
+    for (size_t i = 1; i < wakes.size(); ++i) window.OnSafeAtOnce(now, wakes[i]);
+    for (const auto& wake : wakes) window.End(wake);
+  }
+  EXPECT_EQ(allowed, 2u);
+}
+
 TEST(WakeWindow, LetsTheShardsTakeTurns) {
   FloodedWorker worker{absl::Microseconds(500), absl::Milliseconds(1)};
   worker.Run(absl::Seconds(20));
