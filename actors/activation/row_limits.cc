@@ -60,8 +60,8 @@ std::string RowLimits::WhyTooHeavy(const ActorParts& actor, Limit limit,
 // Counting reads the index of each map, so it is done only when the limit may have been reached.
 std::string RowLimits::WhyTooManyColdRows(ActorParts& actor, Limit limit, size_t new_rows) {
   const uint64_t most = BudgetForRows(actor, limit) / kBudgetPerColdRow;
-  if (!cold_rows_at_most_ || (*cold_rows_at_most_ += new_rows) > most)
-    cold_rows_at_most_ = actor.CountColdRows();
+  if (cold_rows_at_most_) *cold_rows_at_most_ += new_rows;
+  if (!cold_rows_at_most_ || *cold_rows_at_most_ > most) cold_rows_at_most_ = actor.CountColdRows();
   if (*cold_rows_at_most_ <= most) return "";
   return absl::StrCat(
       "the actor cannot grow beyond ", most,

@@ -18,7 +18,7 @@ class Rescue {
   Rescue(const rocksdb::Options& options, const std::string& path) {
     OpenedDb db = nullptr;
     const rocksdb::Status opened = rocksdb::DB::OpenForReadOnly(options, path, &db);
-    db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
+    db_ = std::unique_ptr<rocksdb::DB>(std::exchange(db, nullptr));
     // A garbled manifest can also seem to ask for other options.
     if (!opened.ok() && !IsUnreadable(opened) && !opened.IsInvalidArgument()) error_ = opened;
   }

@@ -5,6 +5,7 @@
 #include "docket_fixture.h"
 #include "exported_actors.h"
 #include "seeds.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/sim/sim_log_files.h"
 #include "troupe/sim/sim_record_store.h"
@@ -47,7 +48,9 @@ class SalvageTest : public DocketFixture {
     for (const Finding& finding : FindingsOf(Report())) all += finding.text;
     return all;
   }
-  SalvageReport Ask(SalvageRequest request) { return cluster_->Await(Salvage(*client_, request)); }
+  SalvageReport Ask(const SalvageRequest& request) {
+    return cluster_->Await(Salvage(*client_, request));
+  }
 };
 
 TEST_P(SalvageTest, AnImageThatIsDamagedEverywhereFailsOnlyItsActor) {
