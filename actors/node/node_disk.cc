@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/membership/map/format_level.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -95,6 +96,14 @@ kj::Promise<void> RemoveLogFilesBefore(Machine& machine, uint64_t first) {
     if (const absl::Status done = files.RemoveBefore(first); !done.ok())
       Throw(Failed(std::string(done.message())));
   });
+}
+
+std::vector<Id128> WitnessesOf(const ClusterState& map, ShardId shard) {
+  std::vector<Id128> storages;
+  for (const ReplicaId replica : Union(map.shards[shard].isr, map.shards[shard].elr)) {
+    if (const NodeEntry* node = map.FindBoot(replica)) storages.push_back(node->storage);
+  }
+  return storages;
 }
 
 // Reads some records from `first` on. Returns the key at which to go on, or nothing at the end.
@@ -242,7 +251,7 @@ Task<void> NodeDisk::RewriteShards(SharedMap map, ReplicaId self, size_t residen
                     now = host_.clock().Now(),
                     stored = stored_.TakeWithDamage(shard, noted_, found_)] {
       *changes = ShardRecords(shard).Rewrite(now, records, stored, resident_bytes, sequence,
-                                             map->shards[shard], self);
+                                             map->shards[shard], self, WitnessesOf(*map, shard));
     };
     auto read = host_.OffloadRead(std::move(rewrite));
     co_await read;

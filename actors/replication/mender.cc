@@ -15,6 +15,14 @@ bool Mender::IsElectable(ReplicaId id) const {
   return Contains(replica_.view.entry.isr, id) || Contains(replica_.view.entry.elr, id);
 }
 
+// A witness that is not listed for a while deletes its replica, and then has no position.
+bool Mender::HasAllAcknowledged(ReplicaId id, const MendPage& page) const {
+  if (IsElectable(id)) return true;
+  const auto storage = replica_.view.storage_of_unelectable.find(id);
+  return storage != replica_.view.storage_of_unelectable.end() && page.position != Version() &&
+         std::ranges::count(damage().witnesses, storage->second) > 0;
+}
+
 ReplicaSet Mender::Awaited() const {
   const ShardEntry& entry = replica_.view.entry;
   ReplicaSet all = Union(Union(entry.isr, entry.elr), Union(entry.learners, entry.reserved));
@@ -120,8 +128,9 @@ void Mender::ChooseSource() {
   for (const ReplicaId id : Awaited()) {
     Source& source = sources_[id];
     if (!source.position || !replica_.view.IsAlive(id)) continue;
-    // A learner that is ahead has replaced what this replica needs.
-    source.used = *source.position > replica_.position || Contains(replica_.view.old_programs, id);
+    // A learner that is ahead has replaced what this replica needs, unless that is its lost end.
+    source.used = (*source.position > reach_ && !damage().open_end) ||
+                  Contains(replica_.view.old_programs, id);
     if (source.used) continue;
     // Even without a hole, one page is needed, which says whether the source has an open end.
     IdRange keys = damage().holes.empty() ? IdRange::Only(ActorId()) : damage().holes.front().keys;
@@ -139,15 +148,26 @@ Version Mender::TrustedUpTo(const MendPage& page) const {
   const auto extend = [&](Version own) {
     if (own.epoch == page.position.epoch) trusted = std::max(trusted, own);
   };
-  extend(replica_.position);
+  extend(reach_);
   for (const DamageHole& hole : damage().holes) extend(hole.upto);
   return std::min(trusted, page.position);
+}
+
+// If the source has batches that this replica may have lost, makes them a hole, begins the transfer
+// again with all actors, and returns true.
+bool Mender::ReachesFurther(const MendPage& page) {
+  const Version reach =
+      HasAllAcknowledged(pull_->from, page) ? page.position : std::min(page.mark, page.position);
+  if (!damage().open_end || reach <= reach_) return false;
+  damage().Add({.after = std::exchange(reach_, reach), .upto = reach});
+  pull_ = Pull{pull_->from, IdRange()};
+  return true;
 }
 
 // Takes the part of the page before `end`. The store has all its entries of that part.
 void Mender::TakePage(absl::Time now, const MendPage& page, const ActorId& end) {
   std::optional<ReplicaDamage> theirs = ReplicaDamage::Decode(page.damage);
-  if (!theirs) return;
+  if (!theirs || ReachesFurther(page)) return;
   const Version trusted = TrustedUpTo(page);
   theirs->Add({.after = trusted});
   replica_.store.RaiseMark(std::min(page.mark, replica_.position));
@@ -189,8 +209,8 @@ void Mender::TakePage(absl::Time now, const MendPage& page, const ActorId& end) 
   if (end < pull_->rest.end) return;
   for (const DamageHole& hole : pull_->doubts.holes) theirs->Add(hole);
   damage().Intersect(theirs->holes);
-  // An electable replica has all acknowledged batches, and this one is not ahead.
-  if (IsElectable(pull_->from) && !theirs->open_end) damage().open_end = false;
+  // The source is not ahead, so the holes now have all that this replica lacks.
+  if (HasAllAcknowledged(pull_->from, page) && !theirs->open_end) damage().open_end = false;
   sources_[pull_->from].used = true;
   pull_.reset();
 }
@@ -258,6 +278,7 @@ void Mender::Salvage(absl::Time now) {
 void Mender::Finish(absl::Time now, std::string last_updates) {
   const Updates updates(std::move(last_updates));
   for (const ActorUpdate& update : updates) replica_.store.Apply(now, update);
+  replica_.position = reach_;
   replica_.disk->changes().OnSnapshot(replica_.position);
   replica_.disk->OnMended();
   replica_.Keep(now, updates);

@@ -53,6 +53,8 @@ class Mender {
 
   ReplicaDamage& damage() const { return *replica_.disk->damage(); }
   bool IsElectable(ReplicaId id) const;
+  bool HasAllAcknowledged(ReplicaId id, const MendPage& page) const;
+  bool ReachesFurther(const MendPage& page);
   void Proceed(absl::Time now, ReplicaEffects& out);
   bool HandsOver(absl::Time now, ReplicaEffects& out);
   void ChooseSource();
@@ -66,6 +68,9 @@ class Mender {
 
   ReplicaState& replica_;
   const Epoch epoch_;
+  // The position that the replica has once it is whole. Its own one stays until then, because the
+  // disk learns of new holes only with a checkpoint.
+  Version reach_ = replica_.position;
   std::map<ReplicaId, Source> sources_;
   std::optional<Pull> pull_;
   std::optional<MovePrimary> move_;  // Proposed, with an unknown outcome.

@@ -60,7 +60,9 @@ void ReplicaDamage::Intersect(const std::vector<DamageHole>& others) {
 
 std::string ReplicaDamage::Encode(const IdRange& range) const {
   std::string out;
-  AppendNumbers(out, open_end, holes.size());
+  AppendNumbers(out, open_end, witnesses.size());
+  for (const Id128& storage : witnesses) AppendNumbers(out, storage.hi, storage.lo);
+  AppendNumbers(out, holes.size());
   for (const auto& [keys, after, upto] : holes) {
     AppendNumbers(out, after.epoch, after.seq, upto.epoch, upto.seq);
     for (const ActorId* id : {&keys.first, &keys.end}) {
@@ -76,6 +78,8 @@ std::string ReplicaDamage::Encode(const IdRange& range) const {
 std::optional<ReplicaDamage> ReplicaDamage::Decode(std::string_view bytes) {
   VarintReader in(bytes);
   ReplicaDamage damage{.open_end = in.Number() != 0};
+  for (uint64_t left = in.Number(); left > 0 && in.ok(); --left)
+    damage.witnesses.push_back({in.Number(), in.Number()});
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
     DamageHole hole;
     for (Version* version : {&hole.after, &hole.upto}) *version = {in.Number(), in.Number()};

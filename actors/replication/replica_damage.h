@@ -17,6 +17,7 @@
 
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_update.h"
+#include "troupe/runtime/ids.h"
 
 namespace troupe {
 
@@ -39,6 +40,9 @@ struct ReplicaDamage {
   bool open_end = false;
   // Encoded updates that the store does not show: deltas without their base, and tombstones.
   std::map<std::pair<ActorId, Version>, std::string> loose = {};
+  // The storage ids of the replicas that were electable when the damage was found. They have all
+  // acknowledged batches for as long as this replica stays electable.
+  std::vector<Id128> witnesses = {};
 
   bool whole() const { return holes.empty() && !open_end; }
   void Add(DamageHole hole);  // Ignores one that adds nothing.

@@ -492,7 +492,8 @@ ReadImages ShardRecords::Read(RecordReader& records, const DiskRead& read) const
 std::vector<RecordChange> ShardRecords::Rewrite(absl::Time now, RecordReader& records,
                                                 const StoredShard& stored, size_t resident_bytes,
                                                 uint64_t sequence, const ShardEntry& entry,
-                                                ReplicaId self) const {
+                                                ReplicaId self,
+                                                const std::vector<Id128>& witnesses) const {
   RestoredReplica replica = Read(now, records, stored, resident_bytes);
   const bool is_void = replica.lineage != 0 && replica.lineage != entry.lineage;
   if (is_void) {
@@ -513,7 +514,10 @@ std::vector<RecordChange> ShardRecords::Rewrite(absl::Time now, RecordReader& re
   write.mark = replica.store.mark();
   write.has_cold_actors = replica.store.partial();
   write.list = DiskWrite::List::kIsErased;
-  if (replica.damage) write.damage = replica.damage->Encode();
+  if (replica.damage) {
+    if (replica.damage->witnesses.empty()) replica.damage->witnesses = witnesses;
+    write.damage = replica.damage->Encode();
+  }
   replica.book.PlanCheckpoint(now, replica.store, write);
   WriteCheckpoint(sequence, write, changes);
   return changes;

@@ -93,12 +93,12 @@ class ShardRecords {
                        size_t resident_bytes) const;
   ReadImages Read(RecordReader& records, const DiskRead& read) const;
   // Returns the changes that replace the shard's entries of the log by a checkpoint, which also
-  // says what the replica lacks. `entry` is the shard in the cluster map. Blocks, and throws like
-  // Read().
+  // says what the replica lacks. `entry` is the shard in the cluster map, and `witnesses` are those
+  // of ReplicaDamage. Blocks, and throws like Read().
   std::vector<RecordChange> Rewrite(absl::Time now, RecordReader& records,
                                     const StoredShard& stored, size_t resident_bytes,
-                                    uint64_t sequence, const ShardEntry& entry,
-                                    ReplicaId self) const;
+                                    uint64_t sequence, const ShardEntry& entry, ReplicaId self,
+                                    const std::vector<Id128>& witnesses = {}) const;
 
   // These append to their last argument. An erasure needs both an entry and a checkpoint, with the
   // same number: a crash may keep either of them without the other.

@@ -39,6 +39,9 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
     const NodeEntry* node = state.FindBoot(replica);
     if (node != nullptr && node->known_level < kLevelOfMending)
       view.old_programs.push_back(replica);
+    const bool is_electable = Contains(entry.isr, replica) || Contains(entry.elr, replica);
+    if (node != nullptr && !is_electable && !node->storage.IsZero())
+      view.storage_of_unelectable.emplace(replica, node->storage);
     if (state.IsUp(replica)) view.up.push_back(replica);
     if (state.IsAlive(replica)) view.alive.push_back(replica);
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "troupe/membership/map/cluster_state.h"
@@ -25,6 +26,9 @@ struct ShardView {
   bool keeps_losses = false;   // The format level lets a shard serve with holes (P3.31).
   ReplicaSet old_programs;     // Replicas whose programs do not know MendRequest.
   bool self_up = false;        // The node of this process is up or draining.
+
+  // The storage ids of the replicas on disks that cannot be elected (P3.31).
+  std::map<ReplicaId, Id128> storage_of_unelectable;
 
   // True if the map has a place for the replica, so that its node keeps it.
   static bool Lists(const ShardEntry& entry, ReplicaId replica);

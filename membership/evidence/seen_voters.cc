@@ -71,6 +71,7 @@ std::string SeenVoters::AdviseStart() const {
   for (const VoterId& voter : voters) {
     if (!SeesAlive(voter)) names.insert(voter.node);
   }
+  if (names.erase(self_.name()) > 0 && names.empty()) return "this node has no vote yet";
   return absl::StrCat(names.size() == 1 ? "start the voter " : "start the voters ",
                       absl::StrJoin(names, ", "), ", which this node does not see");
 }

@@ -156,6 +156,32 @@ TEST_P(DamageTest, StopsOnlyItsShardsUntilANodeReturnsThatHasTheRecords) {
   EXPECT_EQ(DamagedReplicas(), 0u);
 }
 
+// The others have marked the whole node down by then, so it cannot be elected.
+TEST_P(DamageTest, AtTheEndOfTwoLogsIsRepairedFromANodeThatReturnsLater) {
+  StartOnDisk();
+  AddToAll(1);
+  cluster_->Run(absl::Seconds(3));
+  const size_t noted[] = {NewestLogFile("a").size(), NewestLogFile("b").size()};
+  for (uint64_t value = 2; value <= 3; ++value) AddToAll(value);
+  PowerOffAll();
+  NewestLogFile("a").resize(noted[0] / 2);
+  NewestLogFile("b").resize(noted[1] * 3 / 4);
+  for (const char* name : {"a", "b"}) cluster_->Restart(name);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return EntryOf("c").state == NodeState::kDown; }));
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_THAT(ErrorOfGrow("c0", 0), HasSubstr("troupe salvage"));
+  // The witnesses are on the disk.
+  cluster_->PowerOff("b", SimDiskAfter::kKeep);
+  for (const char* name : {"b", "c"}) cluster_->Restart(name);
+  AddToAll(4);
+  AwaitStable();
+  EXPECT_EQ(DamagedReplicas(), 0u);
+  EXPECT_FALSE(InLog("forked"));
+  PowerOffAll();
+  RestartAll();
+  AddToAll(5);
+}
+
 TEST_P(DamageTest, OfAVoteOrAnIdentityCostsTheVoterItsIdButNoReplica) {
   for (const char* record : {"acceptor", "identity"}) {
     cluster_ = nullptr;
