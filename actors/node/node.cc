@@ -285,7 +285,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   Task<void> StartWorkers();
   kj::Promise<void> OrDiskFailure(kj::Promise<void> work);
   Task<void> WatchDisk();
-  Task<void> AwaitRepair();
+  Task<void> AwaitRepair(bool repairs);
   bool RejoinIfDamaged();
   Task<void> Depart(Departure departure, absl::Time deadline);
   Task<void> HandOver(Departure departure, absl::Time deadline);
@@ -425,10 +425,15 @@ void Node::Impl::OnJoined(Boot boot) {
 }
 
 Task<void> Node::Impl::StartWorkers() {
+  bool has_found_damage = false;
   if (disk_ != nullptr) {
+    auto note = [this, &has_found_damage](std::string&& damage) {
+      has_found_damage = !damage.empty();
+      troubles_.OnDamageFound(damage);
+    };
     auto prepared = disk_->Prepare(membership_->map(), boot_, options_.replica.resident_bytes)
                         .AsPromise()
-                        .then([this](std::string&& damage) { troubles_.OnDamageFound(damage); });
+                        .then(kj::mv(note));
     co_await OrDiskFailure(kj::mv(prepared));
   }
   co_await membership_->AwaitClusterTime();
@@ -445,7 +450,7 @@ Task<void> Node::Impl::StartWorkers() {
   tasks_->add(disk_->KeepScrubbing());
   tasks_->add(disk_->KeepWatchingLog());
   tasks_->add(WatchDisk());
-  tasks_->add(AwaitRepair());
+  tasks_->add(AwaitRepair(has_found_damage));
 }
 
 // ---- The disk
@@ -475,9 +480,9 @@ bool Node::Impl::RejoinIfDamaged() {
 
 // Keeps the files of a damaged record store until all replicas are whole. If something is whole
 // nowhere, they stay for good, because an expert may still find it there.
-Task<void> Node::Impl::AwaitRepair() {
+Task<void> Node::Impl::AwaitRepair(bool repairs) {
   Host& host = machine_.control();
-  for (bool repairs = false;;) {
+  for (;;) {
     co_await host.timer().afterDelay(ToKj(kRoomLook));
     auto asked = workers_.SumOfStatus();
     const WorkerStatus sum = co_await asked;

@@ -49,6 +49,9 @@ class DamageTest : public OnDiskFixture {
   }
   // Expects that the node's disk alone now has all state.
   void ExpectRebuilt(const std::string& name, uint64_t value) {
+    // The map may still list the damaged replicas as in sync, so it looks stable too early.
+    EXPECT_TRUE(
+        cluster_->RunUntil([&] { return InLog("all replicas of this node are whole again"); }));
     AwaitStable();
     EXPECT_TRUE(InLog("it keeps what is whole"));
     EXPECT_EQ(DamagedReplicas(), 0u);
