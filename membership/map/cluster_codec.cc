@@ -10,6 +10,7 @@
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/shard_rules.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/membership/map_of_level_1.codec.h"
 
 namespace troupe {
 namespace {
@@ -71,13 +72,19 @@ void ReadInto(capnp::Data::Reader in, SharedOutline& to) {
   to = SharedOutline(std::string(in.asChars().begin(), in.size()));
 }
 
-Bytes Encode(const ClusterState& state) {
+template <typename Root>
+static Bytes EncodeMapAs(const ClusterState& state) {
   capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::ClusterState>();
+  auto out = message.initRoot<Root>();
   Write(state, out);
   auto outlines = out.initOutlines(static_cast<unsigned>(state.types.size()));
   for (unsigned i = 0; i < outlines.size(); ++i) outlines.set(i, ToData(state.types[i].outline));
   return codec::ToBytes(message);
+}
+
+Bytes Encode(const ClusterState& state) {
+  return state.format_level == 1 ? EncodeMapAs<wire::MapOfLevel1>(state)
+                                 : EncodeMapAs<wire::ClusterState>(state);
 }
 
 absl::StatusOr<ClusterState> DecodeClusterState(std::span<const std::byte> bytes) {

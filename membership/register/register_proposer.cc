@@ -165,6 +165,8 @@ void RegisterProposer::OnWritten(absl::Time now, Effects& out) {
   TROUPE_INVARIANT(writes() && HasQuorum(*written, replies_.agreed()), phase_,
                    replies_.agreed().size(), written->voters.size());
   Learn(written);
+  // A program of another version may have encoded the same map in other bytes.
+  if (written->version == known_->version) known_ = written;
   extra_.clear();
   // The voters that accepted the value have also promised the ballot next_. So the next proposal
   // can use next_ without a prepare.

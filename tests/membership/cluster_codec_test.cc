@@ -7,6 +7,7 @@
 #include "fuzz/register_bytes.h"
 #include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/runtime/os/crc32c.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {
@@ -34,6 +35,24 @@ TEST(ClusterCodec, RoundTrips) {
   absl::StatusOr<ClusterState> decoded = DecodeClusterState(bytes);
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_EQ(*decoded, state);
+}
+
+// The figures are those of 1.0.0-rc.1. If they change, a cluster that is being upgraded can no
+// longer change its map: see map_of_level_1.capnp.
+TEST(ClusterCodec, WritesLevel1ByteForByteAsItWasReleased) {
+  ClusterState state;
+  state.format_level = 1;
+  state.version = 7;
+  state.voters = {{"a", {1, 2}}};
+  state.nodes.resize(2);
+  state.shards.resize(300);
+  state.shards[0].isr = {1, 2};
+  state.types.resize(1);
+  state.roles.resize(1);
+  state.bugs.resize(1);
+  const Bytes bytes = Encode(state);
+  EXPECT_EQ(bytes.size(), 24744u);
+  EXPECT_EQ(Crc32c(bytes), 2164555014u);
 }
 
 TEST(ClusterCodec, RefusesTypesThatNoStateHas) {

@@ -111,6 +111,18 @@ TEST(RegisterProposer, NeedsOneRoundTripWithTheKeptBallot) {
   EXPECT_NE(StateOf(**second)->FindNode("e"), nullptr);
 }
 
+// A node encodes a map itself if it has got only the difference.
+TEST(RegisterProposer, GoesOnFromAValueThatAnotherVersionHasEncodedDifferently) {
+  const ClusterState state = MakeCluster(3);
+  VoterCluster cluster(state);
+  auto longer = std::make_shared<RegisterValue>(*ValueOf(state));
+  longer->contents.resize(longer->contents.size() + 8);
+  RegisterProposer proposer("p", Id128{3, 1}, longer, Random(1));
+  const auto joined = cluster.Do(proposer, Rejoin("d", 40, 0));
+  ASSERT_TRUE(joined.ok()) << joined.status();
+  EXPECT_EQ((*joined)->version, state.version + 1);
+}
+
 // After one voter has refused its ballot, a proposer must wait for the silent voters only for a
 // short, random time, and then try again. If two competing proposers always waited for the full
 // time, they could make each other's ballots fail again and again.
