@@ -11,7 +11,9 @@ namespace {
 // often run out of work.
 constexpr absl::Duration kWakeDelayMin = absl::Milliseconds(10);
 constexpr absl::Duration kWakeDelayMax = absl::Milliseconds(20);
-constexpr double kWakeWindowMin = 2;
+// On a disk whose flushes vary much, most wakes look late, and the window stays at its smallest.
+// Ordinary reminders must not fall behind there.
+constexpr double kWakeWindowMin = 8;
 constexpr double kWakeWindowMax = 1024;
 // The change of the window for each wake. A whole window of late wakes halves it.
 constexpr double kWakeWindowFalls = 0.5;

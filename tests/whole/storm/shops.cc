@@ -271,7 +271,8 @@ class Shops final : public Workload {
     for (uint64_t i = 0; i <= kShops; ++i) {
       const std::string key = i < kShops ? ShopKey(i) : kCareless;
       ++open_;
-      auto shown = client_.Get<Shop>(key).WithDeadline(absl::Seconds(2)).Show().AsPromise();
+      // In a long run, the clocks drift apart by seconds, which a node takes for time in transit.
+      auto shown = client_.Get<Shop>(key).WithDeadline(absl::Seconds(20)).Show().AsPromise();
       tasks_.add(
           shown
               .then([&states, key](ShopState::Value&& state) { states[key] = std::move(state); },
