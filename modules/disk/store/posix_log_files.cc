@@ -93,14 +93,13 @@ absl::StatusOr<std::vector<uint64_t>> PosixLogFiles::List() {
   return files;
 }
 
-// A page with a bad sector reads as zeros, so its blocks count as damaged. But if no data follows
-// it, they would look like a torn write, so that is an error.
+// An unreadable page reads as zeros, so its blocks count as damaged, or as torn if they are the
+// last. Besides a bad sector, that is how ext4 shows the pages of a failed flush.
 absl::StatusOr<std::string> PosixLogFiles::Read(uint64_t file) {
   const OwnFd fd = OpenWaiting(PathOf(file), O_RDONLY);
   struct stat info = {};
   if (!fd || ::fstat(fd.get(), &info) != 0) return LogFailure("open", PathOf(file));
   std::string bytes(static_cast<size_t>(info.st_size), '\0');
-  size_t after_bad_page = 0;
   for (size_t have = 0, step = bytes.size(); have < bytes.size();) {
     const size_t size = std::min(step, bytes.size() - have);
     const ssize_t got =
@@ -110,11 +109,10 @@ absl::StatusOr<std::string> PosixLogFiles::Read(uint64_t file) {
     } else if (got == 0 || errno != EIO) {
       return LogFailure("read", PathOf(file), got == 0 ? EIO : errno);
     } else if (std::exchange(step, kPageBytes) == kPageBytes) {
-      have = after_bad_page = have + size;
+      have += size;
+      unreadable_file_ = file;
     }
   }
-  if (after_bad_page != 0 && bytes.find_first_not_of('\0', after_bad_page) == std::string::npos)
-    return LogFailure("read", PathOf(file), EIO);
   return bytes;
 }
 
@@ -142,6 +140,15 @@ absl::Status PosixLogFiles::Allocate(uint64_t end) {
   return absl::OkStatus();
 }
 
+// A write to a part of an unreadable page would fail, because the kernel must read the rest.
+absl::Status PosixLogFiles::CutOff(uint64_t end) {
+  if (::ftruncate(open_.get(), static_cast<off_t>(end)) != 0)
+    return LogFailure("truncate", PathOf(open_file_));
+  allocated_bytes_ = end;
+  unreadable_file_ = 0;
+  return absl::OkStatus();
+}
+
 absl::Status PosixLogFiles::Write(uint64_t file, uint64_t offset, std::string_view bytes) {
   absl::Status ready;
   if (offset == 0) {
@@ -150,6 +157,7 @@ absl::Status PosixLogFiles::Write(uint64_t file, uint64_t offset, std::string_vi
     ready = Open(file, O_CREAT | O_TRUNC);
   } else {
     if (file != open_file_) ready = Open(file, 0);
+    if (ready.ok() && file == unreadable_file_) ready = CutOff(offset);
     if (ready.ok() && offset + bytes.size() > allocated_bytes_)
       ready = Allocate(offset + bytes.size());
   }

@@ -1,6 +1,7 @@
 // PosixLogFiles: LogFiles in the folder "log" of a data directory, which this process has locked.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -32,6 +33,7 @@ class PosixLogFiles final : public LogFiles {
   std::string PathOf(uint64_t file) const;
   absl::Status Open(uint64_t file, int flags);
   absl::Status Allocate(uint64_t end);
+  absl::Status CutOff(uint64_t end);
 
   const std::string directory_;
   const std::string folder_ = directory_ + "/log";
@@ -41,6 +43,8 @@ class PosixLogFiles final : public LogFiles {
   uint64_t open_file_ = 0;
   uint64_t allocated_bytes_ = 0;
   bool name_is_flushed_ = false;
+
+  std::atomic<uint64_t> unreadable_file_ = 0;  // The last file in which Read() has skipped a page.
 
   std::mutex mutex_;  // For all that follows. Never held while the disk is used.
   std::condition_variable changed_;

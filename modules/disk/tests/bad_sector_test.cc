@@ -60,9 +60,15 @@ TEST_F(BadSectorTest, CostsOnlyItsPage) {
             std::string(kPage, 'a') + std::string(kPage, '\0') + std::string(kPage, 'b'));
 }
 
-TEST_F(BadSectorTest, AtTheEndDoesNotPassForATornWrite) {
-  bad_page_at = 2 * kPage;
-  EXPECT_TRUE(absl::IsUnavailable(log_.Read(1).status()));
+TEST_F(BadSectorTest, AtTheEndIsCutOffBeforeTheLogGoesOn) {
+  bad_page_at = kPage;
+  ASSERT_TRUE(log_.Read(1).ok());
+  bad_page_at = -1;
+  ASSERT_TRUE(log_.Write(1, kPage - 8, "the next").ok());
+  const auto bytes = log_.Read(1);
+  ASSERT_TRUE(bytes.ok()) << bytes.status();
+  EXPECT_EQ(bytes->substr(0, kPage), std::string(kPage - 8, 'a') + "the next");
+  EXPECT_EQ(bytes->find('b'), std::string::npos);
 }
 
 }  // namespace
