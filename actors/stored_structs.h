@@ -28,13 +28,6 @@ inline bool has_maps = false;
 template <typename Interface>
 inline const bool kSetsHasMaps = (has_maps<Interface> = true);
 
-// The structs and enums that the program's workflows may record. A function for workflows may serve
-// any actor type, so all of them are part of the outline of each type that has workflows. The list
-// is complete before main().
-std::vector<capnp::Schema>& RecordedSchemas();
-template <typename Schema>
-inline const bool kIsRecorded = (RecordedSchemas().push_back(capnp::Schema::from<Schema>()), true);
-
 }  // namespace internal
 
 struct StoredStructs {
@@ -52,6 +45,8 @@ struct StoredStructs {
 
   std::map<std::string, capnp::StructSchema> by_name;
   std::map<std::string, std::string> maps;  // The code of each map. Empty if only declared.
+  // Further structs and enums that modules store in their rows. The cluster compares them by id.
+  std::vector<capnp::Schema> by_id;
   // Host() counts the fields of each struct in `by_name`, including those of inner structs.
   std::map<std::string, uint32_t> field_counts;
 

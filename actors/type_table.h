@@ -5,6 +5,7 @@
 // threads may read it afterwards.
 #pragma once
 
+#include <any>
 #include <concepts>
 #include <cstdint>
 #include <functional>
@@ -34,9 +35,6 @@ namespace troupe {
 class FrameworkMethods;
 class KnownFields;
 class Registry;
-namespace workflows {
-class Steps;
-}
 
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
@@ -44,8 +42,13 @@ struct MethodInfo {
   // The method's annotations in its schema. Modules look for their own here.
   capnp::List<capnp::schema::Annotation>::Reader annotations = {};
   bool HasAnnotation(uint64_t id) const;
-  TableId screened_by = 0;  // The part that sees each call before it runs (DeepPart::Screen()).
   std::shared_ptr<const KnownFields> params = nullptr, results = nullptr;  // Null for `$erase`.
+
+  // A module may set these when the type is hosted.
+  TableId screened_by = 0;  // The part that sees each call before it runs (DeepPart::Screen()).
+  // The method's FAILED errors are expected, so they are counted like declared ones, and not
+  // logged.
+  bool failures_are_outcomes = false;
 };
 
 struct ActorType {
@@ -77,9 +80,7 @@ struct ActorType {
   StoredStructs stored;
   std::vector<ProvidedType> uses;  // Those that the class declares.
   std::vector<MethodError> errors;
-  // Calls the static function of one of the type's workflows. Null if the type has none.
-  Task<void> (*call_workflow)(workflows::Steps& steps, uint64_t interface_id, uint16_t method_id,
-                              capnp::AnyStruct::Reader params) = nullptr;
+  std::map<TableId, std::any> of_modules;  // What modules have noted when the type was hosted.
 
   // True if `error` is one of those that this method names in $Troupe.throws.
   bool Declares(uint64_t interface_id, uint16_t method_id, const kj::Exception& error) const;
@@ -140,9 +141,11 @@ class TypeTable {
     }
     if constexpr (requires { Interface::Actor::ListErrors(type.errors); })
       Interface::Actor::ListErrors(type.errors);
-    if constexpr (requires { &Interface::Actor::template CallWorkflow<ActorClass>; })
-      type.call_workflow = &Interface::Actor::template CallWorkflow<ActorClass>;
-    Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
+    // The generated class has this function if its schema uses a module.
+    void (*add_to_type)(ActorType&) = nullptr;
+    if constexpr (requires { &Interface::Actor::template AddToType_<ActorClass>; })
+      add_to_type = &Interface::Actor::template AddToType_<ActorClass>;
+    Add(capnp::Schema::from<Interface>(), std::move(type), add_to_type);
   }
 
   const std::shared_ptr<const Provided>& provided() const { return provided_; }
@@ -185,7 +188,8 @@ class TypeTable {
   TypeTable() { ListFrameworkMethods(); }
   const Registry& AsRegistry() const;
 
-  void Add(capnp::InterfaceSchema schema, ActorType type);
+  // Calls `add_to_type`, unless it is null, when the type has its methods but no outline yet.
+  void Add(capnp::InterfaceSchema schema, ActorType type, void (*add_to_type)(ActorType&));
   static void AddDeclared(const Declarations& declared, ActorType& type);
   void SetProvided(Provided provided);
   void AddModule(std::shared_ptr<Module> module);

@@ -7,7 +7,6 @@
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/part_method.h"
-#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/membership/map/outline.h"
 #include "troupe/rpc/status.h"
 
@@ -33,23 +32,18 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
   for (auto method : schema.getMethods()) {
     const auto name = method.getProto().getName();
     const auto annotations = method.getProto().getAnnotations();
-    const bool is_for_workflows =
-        Has(annotations, kSignalAnnotation) || IsResultInterface(schema.getProto().getId());
     type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
         MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-                   Has(annotations, kReadOnly),
-                   annotations,
-                   is_for_workflows ? kWorkflowsTable : TableId{0},
+                   Has(annotations, kReadOnly), annotations,
                    std::make_shared<const KnownFields>(method.getParamType()),
                    std::make_shared<const KnownFields>(method.getResultType())};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }
 
-// Answers and histories keep declared errors.
+// Stored answers keep declared errors.
 std::vector<capnp::Schema> StoredById(const ActorType& type) {
-  std::vector<capnp::Schema> schemas;
-  if (type.call_workflow != nullptr) schemas = internal::RecordedSchemas();
+  std::vector<capnp::Schema> schemas = type.stored.by_id;
   for (const MethodError& error : type.errors) schemas.push_back(error.schema);
   return schemas;
 }
@@ -67,7 +61,8 @@ bool MethodInfo::HasAnnotation(uint64_t id) const { return Has(annotations, id);
 
 const Registry& TypeTable::AsRegistry() const { return static_cast<const Registry&>(*this); }
 
-void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
+void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type,
+                    void (*add_to_type)(ActorType&)) {
   type.id = schema.getProto().getId();
   type.name = ShortName(schema);
   type.erase = {type.name + ".$erase"};
@@ -75,6 +70,7 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.interceptors = interceptors_;
   type.provided = provided_;
   AddMethods(schema, type);
+  if (add_to_type != nullptr) add_to_type(type);
   type.interface_outline = OutlineOf(schema);
   type.outline = OutlineOfType(schema, type.state, type.stored.by_name, type.stored.maps,
                                type.options.state_version, StoredById(type));

@@ -9,11 +9,6 @@ constinit thread_local StoredStructs* collecting_maps = nullptr;
 
 }  // namespace
 
-std::vector<capnp::Schema>& internal::RecordedSchemas() {
-  static std::vector<capnp::Schema> schemas;
-  return schemas;
-}
-
 // A constructor that throws is no reason to end the program. It fails again when an actor is
 // called, and that caller gets the error.
 void StoredStructs::AddMapsOf(kj::FunctionParam<void()> construct) {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/workflow_ids.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/actors/registry.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/error.h"
@@ -35,15 +35,12 @@ uint64_t CallTotals::*CounterFor(const kj::Exception& error) {
   return internal::FindValue(error) ? &CallTotals::declared : &CallTotals::failed;
 }
 
-// True for an error that only says how a workflow stands: that it still runs, has failed, or is
-// past a signal or a cancellation. That is no fault of the call, and failed workflows have their
-// own metrics. `counter` is what CounterFor() has returned for the error.
-bool IsOutcomeOfWorkflow(const CallHeader& call, const MethodInfo* method,
-                         uint64_t CallTotals::*counter) {
+// True for an error that is no fault of the call, but only says how the work stands that the call
+// asks about. `counter` is what CounterFor() has returned for the error.
+bool IsOutcome(const CallHeader& call, const MethodInfo* method, uint64_t CallTotals::*counter) {
   if (counter == &CallTotals::denied) return false;
-  if (IsResultInterface(call.interface_id)) return true;
-  if (method == nullptr || counter != &CallTotals::failed) return false;
-  return method->HasAnnotation(kSignalAnnotation) || method->name.starts_with("HasWorkflows.");
+  if (IsLongPollInterface(call.interface_id)) return true;
+  return method != nullptr && method->failures_are_outcomes && counter == &CallTotals::failed;
 }
 
 }  // namespace
@@ -95,7 +92,7 @@ void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodIn
                           const kj::Exception& error) {
   Method& figures = Of(method);
   auto counter = CounterFor(error);
-  if (IsOutcomeOfWorkflow(call, method, counter)) counter = &CallTotals::declared;
+  if (IsOutcome(call, method, counter)) counter = &CallTotals::declared;
   ++(figures.totals.*counter);
   const bool failed = counter == &CallTotals::failed;
   // Logs only errors that come from the actor's code. Among the temporary errors, these are the

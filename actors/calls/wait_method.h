@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/workflow_ids.h"
+#include "troupe/actors/names/long_poll_ids.h"
 
 namespace troupe {
 
@@ -19,10 +19,10 @@ inline constexpr uint16_t kWaitMethod = 40;
 // so does not take the room of other calls.
 inline constexpr absl::Duration kDeadlineWithoutWait = absl::Seconds(10);
 
-// A call that waits for the result of a workflow is a long poll, too.
+// Method 0 of a long-poll interface (names/long_poll_ids.h) is a long poll, too.
 inline bool IsWait(const CallHeader& call) {
   if (call.interface_id == kActivationInterface) return call.method_id == kWaitMethod;
-  return IsResultInterface(call.interface_id) && call.method_id == 0;
+  return IsLongPollInterface(call.interface_id) && call.method_id == 0;
 }
 
 }  // namespace troupe

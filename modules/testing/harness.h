@@ -52,6 +52,7 @@
 #include "troupe/testing/watch.h"
 #include "troupe/watches/protocol/watch_table.h"
 #include "troupe/watches/watches.h"
+#include "troupe/workflows/hosted_type.h"
 
 namespace troupe::testing {
 
@@ -279,6 +280,10 @@ class Harness : public Awaiting<Harness> {
         static void ListErrors(std::vector<MethodError>& errors) {
           if constexpr (requires { InterfaceType::Actor::ListErrors(errors); })
             InterfaceType::Actor::ListErrors(errors);
+        }
+        template <typename>
+        static void AddToType_(ActorType& type) {
+          workflows::MarkMethods(type);
         }
       };
     };

@@ -1,6 +1,7 @@
 // What the code that capnpc-troupe generates needs for workflows and signals. Only for that code.
 #pragma once
 
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {

@@ -11,6 +11,11 @@ namespace {
 
 }  // namespace
 
+std::vector<capnp::Schema>& Schemas() {
+  static std::vector<capnp::Schema> schemas;
+  return schemas;
+}
+
 // Seven bits in each byte, the lowest first. The eighth bit says that more follow.
 void PutNumber(uint64_t number, std::string& out) {
   for (; number >= 0x80; number >>= 7) out += static_cast<char>(number | 0x80);

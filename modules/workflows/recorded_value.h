@@ -14,12 +14,20 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
+#include "capnp/schema.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/stored_structs.h"
 
 namespace troupe::recorded {
+
+// The structs and enums that the program's workflows may record. A function for workflows may serve
+// any actor type, so all of them are part of the outline of each type that has workflows. The list
+// is complete before main().
+std::vector<capnp::Schema>& Schemas();
+template <typename Schema>
+inline const bool kIsRecorded = (Schemas().push_back(capnp::Schema::from<Schema>()), true);
 
 // Struct<Money::Value> is Money.
 template <typename Value, typename Reader>
@@ -108,10 +116,10 @@ std::string TagOf() {
   constexpr Kind kKind = KindOf<T>();
   std::string tag(1, static_cast<char>(kKind));
   if constexpr (kKind == Kind::kStruct) {
-    (void)&internal::kIsRecorded<Struct<T>>;
+    (void)&kIsRecorded<Struct<T>>;
     PutNumber(capnp::typeId<Struct<T>>(), tag);
   }
-  if constexpr (requires { capnp::schemas::EnumInfo<T>::typeId; }) (void)&internal::kIsRecorded<T>;
+  if constexpr (requires { capnp::schemas::EnumInfo<T>::typeId; }) (void)&kIsRecorded<T>;
   if constexpr (kKind == Kind::kOptional || kKind == Kind::kList)
     tag += TagOf<typename T::value_type>();
   if constexpr (kKind == Kind::kTuple) {

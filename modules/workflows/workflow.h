@@ -33,7 +33,6 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/checks_rows.h"
 #include "troupe/actors/module.h"
-#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/fetch/retry_policy.h"
 #include "troupe/fetch/web_request.h"
 #include "troupe/json/json.h"
@@ -424,7 +423,7 @@ void SignalWorkflow(ActorContext& context, const std::string& id, const Signal& 
 
 class Workflows final : public Module, public ChecksRows {
  public:
-  static constexpr TableId kTable = kWorkflowsTable;
+  static constexpr TableId kTable = 7;
 
   // An actor remembers a workflow and its result for so long after its end. In that time, a plain
   // start with the same id does nothing.

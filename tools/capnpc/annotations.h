@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "schema.h"
-#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/troupe.capnp.h"
 
 namespace troupe::capnpc {
@@ -19,8 +18,8 @@ inline constexpr uint64_t kReader = 0xd3b8e61f7a4c9025ull;
 inline constexpr uint64_t kBoxed = 0xd3b8e61f7a4c9026ull;
 inline constexpr uint64_t kCppClass = 0xd3b8e61f7a4c9027ull;
 inline constexpr uint64_t kThrows = 0xa6e83c51f09d27b4ull;
-inline constexpr uint64_t kWorkflow = kWorkflowAnnotation;
-inline constexpr uint64_t kSignal = kSignalAnnotation;
+inline constexpr uint64_t kWorkflow = 0xdb47f2a0c8196e53ull;
+inline constexpr uint64_t kSignal = 0xa94c61e7d20b83f5ull;
 inline constexpr uint64_t kCxxNamespace = 0xb9c6f99ebf805f2cull;
 inline constexpr uint64_t kCxxName = 0xf264a779fef191ceull;
 }  // namespace annotation

@@ -1,6 +1,7 @@
 // The functions of the class Analysis that describe and check workflows and signals.
 #include "analysis.h"
 #include "annotations.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "workflow_schema.h"
 
 namespace troupe::capnpc {
@@ -9,10 +10,10 @@ void Analysis::AddRole(Node of, Node actor, SchemaMethod schema, Method& out) {
   constexpr uint64_t kWorkflowsFile = 0xe5c1b7a94d3f6082;
   const auto has = [&](uint64_t id) { return Find(schema.getAnnotations(), id).times > 0; };
   if (of.getScopeId() == kWorkflowsFile) out.role = Role::kHasWorkflows;
-  if (IsResultInterface(of.getId()) && out.ordinal == 0) {
+  if (IsLongPollInterface(of.getId()) && out.ordinal == 0) {
     out.role = Role::kResult;
     out.doc = "Waits for the end of the workflow `id`, and returns its results.\n";
-  } else if (IsResultInterface(of.getId())) {
+  } else if (IsLongPollInterface(of.getId())) {
     out.role = Role::kStartAgain;
     out.doc = "Starts the workflow `id` in place of its run `ended_run`, if that has ended.\n";
   }
@@ -69,9 +70,9 @@ void Analysis::LinkWorkflows(Node node, Interface& interface) {
                          " workflows: divide them among several actor types");
   }
   for (Method& method : interface.methods) {
-    const auto result =
-        std::ranges::find(interface.methods, ResultInterfaceOf(method.interface_id, method.ordinal),
-                          &Method::interface_id);
+    const auto result = std::ranges::find(interface.methods,
+                                          LongPollInterfaceOf(method.interface_id, method.ordinal),
+                                          &Method::interface_id);
     if (method.role != Role::kWorkflow || result == interface.methods.end()) continue;
     // The declared errors are those of the workflow, and not of its start.
     result->errors = std::exchange(method.errors, {});

@@ -10,6 +10,7 @@
 #include "capnp/serialize.h"
 #include "names.h"
 #include "schema.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/actors/names/renamed.h"
 
 namespace troupe::capnpc {
@@ -146,7 +147,7 @@ class Expansion {
   }
 
   void AddResultInterface(Node node, uint16_t ordinal) {
-    const uint64_t id = ResultInterfaceOf(node.getId(), ordinal);
+    const uint64_t id = LongPollInterfaceOf(node.getId(), ordinal);
     const uint64_t params_id = id + 1, again_params_id = id + 3;
     const auto workflow = node.getInterface().getMethods()[ordinal];
     const std::string method_name = workflow.getName().cStr();

@@ -2,7 +2,7 @@
 
 #include "names.h"
 #include "text.h"
-#include "troupe/actors/names/workflow_ids.h"
+#include "troupe/actors/names/long_poll_ids.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -11,7 +11,7 @@ namespace {
 const Method& ResultOf(const Interface& interface, const Method& workflow) {
   const uint64_t id = workflow.role == Role::kStartAgain
                           ? workflow.interface_id
-                          : ResultInterfaceOf(workflow.interface_id, workflow.ordinal);
+                          : LongPollInterfaceOf(workflow.interface_id, workflow.ordinal);
   return *std::ranges::find(interface.methods, id, &Method::interface_id);
 }
 
@@ -75,7 +75,11 @@ std::string WorkflowMembersText(const Interface& interface) {
          SuccessorText(interface) +
          "  template <typename Self_>\n"
          "  static ::troupe::Task<void> CallWorkflow(::troupe::workflows::Steps& steps_,\n"
-         "      uint64_t interface_, uint16_t method_, ::capnp::AnyStruct::Reader any_);\n";
+         "      uint64_t interface_, uint16_t method_, ::capnp::AnyStruct::Reader any_);\n"
+         "  template <typename Self_>\n"
+         "  static void AddToType_(::troupe::ActorType& type_) {\n"
+         "    ::troupe::workflows::AddToType(type_, &CallWorkflow<Self_>);\n"
+         "  }\n";
 }
 
 // Only the first function in `text` changes. A variant such as CollectWith() does not know the id.

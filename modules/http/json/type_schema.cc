@@ -10,7 +10,6 @@
 #include "absl/strings/str_join.h"
 #include "kj/debug.h"
 #include "troupe/actors/names/renamed.h"
-#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
@@ -23,11 +22,13 @@ namespace {
 constexpr uint64_t kTroupeFile = 0xd8a5f9c3b1e04672ull;
 constexpr uint64_t kReadOnlyMark = 0xc0f8a7b2d3e41596ull;
 constexpr uint64_t kDeadlineMark = 0x97d3f1a86c2e4b05ull;
+constexpr uint64_t kWorkflowMark = 0xdb47f2a0c8196e53ull;
+constexpr uint64_t kSignalMark = 0xa94c61e7d20b83f5ull;
 // The annotations that change what a caller of the method may rely on.
 constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
     {kReadOnlyMark, "readOnly"},
-    {kWorkflowAnnotation, "workflow"},
-    {kSignalAnnotation, "signal"},
+    {kWorkflowMark, "workflow"},
+    {kSignalMark, "signal"},
 };
 
 std::string ShortNameOf(capnp::Schema schema) { return schema.getShortDisplayName().cStr(); }

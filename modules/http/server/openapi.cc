@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "capnp/schema.h"
 #include "troupe/actors/call_origin.h"
-#include "troupe/actors/names/workflow_ids.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
@@ -369,7 +369,7 @@ Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool re
   }
   // A socket's client holds its changes back behind such a call. But the wait for a workflow's
   // result may need a later signal.
-  if (!reads && method.read_only && !IsResultInterface(method.interface_id))
+  if (!reads && method.read_only && !IsLongPollInterface(method.interface_id))
     out.Add({{"x-troupe-read", true}});
   if (!method.errors.empty()) out.Add({{"x-troupe-errors", types.Errors(method)}});
   return out.Add({{"responses", CallResponses(types.Object(method.schema.getResultType(), true))}});

@@ -9,7 +9,6 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/hosted_types.h"
@@ -20,6 +19,7 @@
 namespace troupe {
 namespace {
 
+constexpr TableId kWorkflowsTable = 7;  // Workflows::kTable, which this module does not link.
 constexpr size_t kNotesAtOnce = 256;
 constexpr size_t kImportsAtOnce = 16;
 constexpr size_t kUnsentBytesMax = 8 << 20;

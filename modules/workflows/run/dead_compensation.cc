@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/module_context.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/compensate.h"
@@ -86,7 +87,7 @@ void StartInPlaceOfFailedRun(const Debtor& debtor, const Owed& owed, const LastT
   IncomingMessage sent(PayloadOf(dead.params), Share(debtor.origin));
   OutgoingMessage plain, again;
   capnp::AnyStruct::Reader params = sent.Struct();
-  if (IsResultInterface(dead.interface_id)) params = WithoutEndedRun(params, plain);
+  if (IsLongPollInterface(dead.interface_id)) params = WithoutEndedRun(params, plain);
   AddEndedRun(params, run, again);
   dead.params = again.Borrow().bytes();
   dead.interface_id = OtherWorkflow::Decode(result.step.value).result_interface;

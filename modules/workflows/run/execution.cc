@@ -7,6 +7,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/compensate.h"
@@ -493,13 +494,13 @@ bool Execution::Proceed(bool has_heard_input) {
 void Execution::BeginFunction(const std::string& params) {
   const ActorType& type = owner_.type();
   const MethodInfo* method = type.FindMethod(record_.interface_id, record_.method_id);
-  if (!type.call_workflow || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
+  const WorkflowCaller caller = CallerOf(type);
+  if (caller == nullptr || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
     return Reprove("its method is no workflow in this program");
   owner_.RequireKnownParams(*method, params);
   params_.emplace(Payload::Own(CopyWords(std::string_view(params))), Origin());
-  BeginCode([&] {
-    return type.call_workflow(*this, record_.interface_id, record_.method_id, params_->Struct());
-  });
+  BeginCode(
+      [&] { return caller(*this, record_.interface_id, record_.method_id, params_->Struct()); });
 }
 
 // Begins the section of the last compensation that is due, or ends the workflow.

@@ -131,7 +131,7 @@ struct Step : StepHead {
 // A workflow that another one starts, awaits or cancels.
 struct OtherWorkflow {
   ActorId actor;
-  uint64_t result_interface = 0;  // See ResultInterfaceOf().
+  uint64_t result_interface = 0;  // See LongPollInterfaceOf().
   std::string id;
 
   std::string Encode() const;

@@ -5,6 +5,7 @@
 #include "troupe/actors/registry.h"
 #include "troupe/membership/membership.h"
 #include "troupe/runtime/host.h"
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {

@@ -6,7 +6,9 @@
 #include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/module_context.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/workflows/generated.h"
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/start_again.h"
@@ -148,7 +150,7 @@ Dispatched RunStartAgain(ActorBase& actor, uint64_t result_interface, AnyCall ca
   const capnp::AnyStruct::Reader again = ParamsOf(call);
   for (const auto& [key, method] : WorkflowPart::Of(context).actor.type().methods) {
     if (!method.HasAnnotation(kWorkflowAnnotation) ||
-        ResultInterfaceOf(key.first, key.second) != result_interface)
+        LongPollInterfaceOf(key.first, key.second) != result_interface)
       continue;
     OutgoingMessage plain;
     return AnswerStart(call, Start(context, key.first, key.second, WithoutEndedRun(again, plain),
@@ -182,7 +184,7 @@ Dispatched RunResult(ActorBase& actor, uint64_t interface_id, AnyCall call) {
   WorkflowPart& part = WorkflowPart::Of(ContextOf(actor));
   const std::string id = IdIn(ParamsOf(call));
   const Record record = Existing(part, id);
-  if (interface_id != ResultInterfaceOf(record.interface_id, record.method_id))
+  if (interface_id != LongPollInterfaceOf(record.interface_id, record.method_id))
     Refuse(part, id, " was started by another method");
   if (!record.ended()) Throw(StillRunning(part.actor.Name(), id));
   const Input outcome = part.histories.ReadOutcome(id);

@@ -8,7 +8,7 @@
 
 #include "capnp/any.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/names/workflow_ids.h"
+#include "troupe/actors/names/long_poll_ids.h"
 
 namespace troupe::workflows {
 
@@ -16,7 +16,7 @@ namespace troupe::workflows {
 inline constexpr uint16_t kResultMethod = 0;
 inline constexpr uint16_t kStartAgainMethod = 1;
 inline bool AwaitsResult(uint64_t interface_id, uint16_t method_id) {
-  return IsResultInterface(interface_id) && method_id == kResultMethod;
+  return IsLongPollInterface(interface_id) && method_id == kResultMethod;
 }
 
 std::string EndedRunIn(capnp::AnyStruct::Reader again);

@@ -5,6 +5,7 @@
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/registry.h"
 #include "troupe/runtime/cluster_clock.h"
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {

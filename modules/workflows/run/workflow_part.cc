@@ -5,6 +5,7 @@
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
@@ -426,7 +427,7 @@ DeepPart::Screening WorkflowPart::Screen(kj::Own<InboundCall>& call) {
   if (!record || record->ended()) return Screening::kRun;
 
   const uint64_t interface_id = call->header().interface_id;
-  if (!IsResultInterface(interface_id)) {
+  if (!IsLongPollInterface(interface_id)) {
     // Only a workflow that has done all that is due knows whether it can still receive (W6).
     if (record->due > absl::ToUnixNanos(Now()) || record->failures > 0 ||
         wakes == kWakesBeforeSignalMax)
@@ -436,7 +437,7 @@ DeepPart::Screening WorkflowPart::Screen(kj::Own<InboundCall>& call) {
     return Screening::kWakeFirst;
   }
 
-  if (interface_id != ResultInterfaceOf(record->interface_id, record->method_id) ||
+  if (interface_id != LongPollInterfaceOf(record->interface_id, record->method_id) ||
       call->header().method_id != kResultMethod)
     return Screening::kRun;
   if (!IsToldLetter(call->header().id)) {
