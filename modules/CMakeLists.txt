@@ -6,14 +6,15 @@
 # ties the module to this tree, so the list should only shrink. Further arguments are those of
 # troupe_layer().
 function(troupe_module name)
-  cmake_parse_arguments(ARG "" ""
+  cmake_parse_arguments(ARG "" "SCHEMA_ROOT"
     "MODULES;PACKAGES;DEPENDS;ROOMS;ACTORS;CODECS;HEADERS;MODULE_HEADERS;PRIVATE_INCLUDES" ${ARGN})
   troupe_add_modules(${ARG_MODULES})
   list(APPEND ARG_MODULES actors)
   list(TRANSFORM ARG_MODULES PREPEND troupe:: OUTPUT_VARIABLE libraries)
   list(TRANSFORM ARG_MODULES PREPEND troupe- OUTPUT_VARIABLE packages)
   troupe_layer(${name} DEPENDS ${libraries} ${ARG_DEPENDS} ROOMS ${ARG_ROOMS} ACTORS ${ARG_ACTORS}
-    CODECS ${ARG_CODECS} HEADERS ${ARG_HEADERS} MODULE_HEADERS ${ARG_MODULE_HEADERS})
+    CODECS ${ARG_CODECS} HEADERS ${ARG_HEADERS} MODULE_HEADERS ${ARG_MODULE_HEADERS}
+    SCHEMA_ROOT ${ARG_SCHEMA_ROOT})
   set_property(TARGET troupe_${name} PROPERTY TROUPE_REQUIRES ${packages} ${ARG_PACKAGES})
   set_property(GLOBAL APPEND PROPERTY TROUPE_BUILT_MODULES ${name})
 endfunction()

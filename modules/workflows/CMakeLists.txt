@@ -1,4 +1,6 @@
+# workflows.capnp lies with the generator, which embeds it and must build without the modules.
 troupe_module(workflows MODULES fetch metrics state_map ROOMS . run
+  SCHEMA_ROOT ${PROJECT_SOURCE_DIR}/tools/capnpc/imports
   HEADERS started.h workflow.h
   MODULE_HEADERS generated.h hosted_type.h
   PRIVATE_INCLUDES actors/activation/actor_parts.h actors/activation/framework_methods.h

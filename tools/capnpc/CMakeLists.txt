@@ -6,20 +6,18 @@ file(MAKE_DIRECTORY ${root}/troupe)
 file(CREATE_LINK ${PROJECT_SOURCE_DIR}/actors ${root}/troupe/actors SYMBOLIC)
 target_include_directories(capnpc-troupe PRIVATE ${root})
 # The program adds the declarations of workflows.capnp to schemas with workflows (workflow_schema.h).
-# In a tree without the modules, it refuses such schemas.
-if(EXISTS ${PROJECT_SOURCE_DIR}/modules/workflows)
-  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/modules/workflows ${root}/troupe/workflows SYMBOLIC)
-  add_custom_command(
-    OUTPUT ${root}/workflows_request.inc
-    COMMAND ${CAPNP_TOOL} compile -o- --src-prefix=${root} -I${root} -I${CAPNP_INCLUDE_DIRECTORY}
-            ${root}/troupe/workflows/workflows.capnp > ${root}/workflows_request
-    COMMAND ${CMAKE_COMMAND} -DIN=${root}/workflows_request -DOUT=${root}/workflows_request.inc
-            -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
-    DEPENDS ${PROJECT_SOURCE_DIR}/modules/workflows/workflows.capnp
-            ${PROJECT_SOURCE_DIR}/actors/troupe.capnp embed.cmake
-    COMMENT "Generating workflows_request.inc")
-  target_sources(capnpc-troupe PRIVATE ${root}/workflows_request.inc)
-endif()
+# That file lies in imports/, under the path by which the module `workflows` installs it.
+set(imports ${CMAKE_CURRENT_SOURCE_DIR}/imports)
+add_custom_command(
+  OUTPUT ${root}/workflows_request.inc
+  COMMAND ${CAPNP_TOOL} compile -o- --src-prefix=${imports} -I${root} -I${CAPNP_INCLUDE_DIRECTORY}
+          ${imports}/troupe/workflows/workflows.capnp > ${root}/workflows_request
+  COMMAND ${CMAKE_COMMAND} -DIN=${root}/workflows_request -DOUT=${root}/workflows_request.inc
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+  DEPENDS ${imports}/troupe/workflows/workflows.capnp ${PROJECT_SOURCE_DIR}/actors/troupe.capnp
+          embed.cmake
+  COMMENT "Generating workflows_request.inc")
+target_sources(capnpc-troupe PRIVATE ${root}/workflows_request.inc)
 set_target_properties(capnpc-troupe PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_compile_options(capnpc-troupe PRIVATE $<$<CONFIG:Release>:-O0>)  # Everything waits for it.
 troupe_generate_early(capnpc-troupe)

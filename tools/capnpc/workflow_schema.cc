@@ -2,7 +2,6 @@
 
 #include <map>
 #include <set>
-#include <stdexcept>
 #include <vector>
 
 #include "annotations.h"
@@ -22,19 +21,13 @@ using NodeBuilder = capnp::schema::Node::Builder;
 constexpr char kWorkflowsImport[] = "/troupe/workflows/workflows.capnp";
 constexpr char kEndedRun[] = "endedRun";
 
-// Returns what the compiler makes of modules/workflows/workflows.capnp (CMakeLists.txt). A user's
-// request lacks these declarations, because the user does not import that file.
+// Returns what the compiler makes of workflows.capnp (CMakeLists.txt). A user's request lacks these
+// declarations, because the user does not import that file.
 kj::ArrayPtr<const capnp::word> WorkflowsRequest() {
-#if __has_include("workflows_request.inc")
   alignas(capnp::word) static constexpr unsigned char kBytes[] = {
 #include "workflows_request.inc"
   };
   return {reinterpret_cast<const capnp::word*>(kBytes), sizeof kBytes / sizeof(capnp::word)};
-#else
-  throw std::runtime_error(
-      "$Troupe.workflow needs the module workflows, but this troupe was built from a tree without "
-      "the folder modules/");
-#endif
 }
 
 // Lets a list in a message grow by one item, and returns that.

@@ -115,6 +115,7 @@ endfunction()
 # tests, samples, command and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and
 # not installed.
 # CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
+# If the layer's schemas lie elsewhere, SCHEMA_ROOT is the folder that has them as troupe/<name>/*.
 #
 # HEADERS are public: applications may include them. MODULE_HEADERS are for modules, also for those
 # outside this tree. Both are installed, and all other headers are private. Without either list, the
@@ -127,13 +128,17 @@ endfunction()
 # top folder. A folder may include headers only from folders that come before it in ROOMS. COLD
 # lists those of them that need not be fast, and are optimised less to shorten the build.
 function(troupe_layer name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS;MODULE_HEADERS"
-    ${ARGN})
+  cmake_parse_arguments(ARG "" "SCHEMA_ROOT"
+    "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS;MODULE_HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
     list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples|command|mpi)/")
   endif()
-  file(GLOB schemas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.capnp)
+  set(schema_dir ${CMAKE_CURRENT_SOURCE_DIR})
+  if(ARG_SCHEMA_ROOT)
+    set(schema_dir ${ARG_SCHEMA_ROOT}/troupe/${name})
+  endif()
+  file(GLOB schemas CONFIGURE_DEPENDS RELATIVE ${schema_dir} ${schema_dir}/*.capnp)
   set(root ${PROJECT_BINARY_DIR}/include/${name})
   file(MAKE_DIRECTORY ${root}/troupe)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${root}/troupe/${name} SYMBOLIC)
@@ -148,8 +153,10 @@ function(troupe_layer name)
   troupe_join_sources(troupe_${name})
   target_include_directories(troupe_${name} PUBLIC
     $<BUILD_INTERFACE:${root}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-  set_property(GLOBAL APPEND PROPERTY TROUPE_IMPORT_ROOTS ${root})
-  if(schemas)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_IMPORT_ROOTS ${root} ${ARG_SCHEMA_ROOT})
+  if(ARG_SCHEMA_ROOT)
+    troupe_schema_sources(troupe_${name} ${schema_dir} troupe/${name} ${schemas})
+  elseif(schemas)
     troupe_schema_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${schemas})
   endif()
   troupe_codec_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${ARG_CODECS})
@@ -164,6 +171,7 @@ function(troupe_layer name)
   endif()
   if(TROUPE_INSTALL)
     set(declared ${ARG_HEADERS} ${ARG_MODULE_HEADERS})
+    list(TRANSFORM schemas PREPEND ${schema_dir}/)
     troupe_install_layer(${name} ${root} "${declared}" ${schemas})
   endif()
   if(TROUPE_CHECK)

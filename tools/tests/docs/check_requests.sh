@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$1"
 
 code() { cat /dev/null "$@" | sed 's/#.*//'; }
-mapfile -t schemas < <(find rpc membership actors modules \
+mapfile -t schemas < <(find rpc membership actors modules tools/capnpc \
   \( -name tests -o -name samples -o -name node_modules \) -prune -o -name '*.capnp' -print)
 
 # as GROUP PATTERN: prints "GROUP NAME" for each match. Fails if there is none, so that a change of
