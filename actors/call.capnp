@@ -246,12 +246,13 @@ struct StatusFrame {
   top @19 :List(TopEntry);
   serving @20 :UInt64;       # How many shards the node serves as their primary.
   pausedRuns @21 :Tally;
-  workflows @22 :List(Workflows);
+  lastingWork @22 :List(LastingWork);
   newDeadLetters @23 :UInt64;  # How many dead letters have arisen on the node since its start.
   worsening @24 :Text;       # How its build does worse than the node's former build, or empty.
 
-  struct Workflows {
-    # What has become of the workflows of one method since the start of the node.
+  struct LastingWork {
+    # Work that the calls of one method start, and that a module carries on after their answers, such
+    # as workflows. The numbers say what has become of it since the start of the node.
     method @0 :Text;
     ended @1 :UInt64;
     failed @2 :UInt64;        # Of these, the ones with an undeclared error.

@@ -38,12 +38,13 @@ struct StartedCall {
 // Returns the promise of a call that has failed before it could leave. If nobody awaits it, the
 // running TaskGroup keeps the error.
 kj::Promise<Payload> RejectedCall(kj::Exception&& why);
-// The body of a transaction may change nothing but through its Transaction. The first function
-// returns true if a call by an ordinary ref would. The others return the error for that, and for
-// anything else that the body has tried to do.
-bool ChangesFromTransactionBody(const ActorId& target, const SendOptions& options);
+// A *body* is code that a module may undo and run again (TaskGroup::Kind::kMayRunAgain), such as
+// that of a transaction. It may change nothing but through that module. The first function returns
+// true if a call by an ordinary ref would. The others return the error for that, and for anything
+// else that the body has tried to do.
+bool ChangesFromBody(const ActorId& target, const SendOptions& options);
 kj::Exception OrdinaryCallInBody();
-kj::Exception NotInTransactionBody(std::string_view what);
+kj::Exception NotInBody(std::string_view what);
 
 class CallOrigin : public kj::Refcounted {
  public:

@@ -83,6 +83,10 @@ annotation renamed @0xd3b8e61f7a4c902c (field, param, method, enumerant, group, 
 # Says that this had another name before, and still means the same. Without it, a node refuses a new
 # name for an old number. See docs/guide/schemas.md.
 
+annotation encodedCall @0xd3b8e61f7a4c9040 (field) :Void;
+# A module marks with this a Data field that holds the parameters of a call. When troupe checks
+# whether two calls are the same, it then compares their values, and not their bytes.
+
 annotation jsonName @0xd3b8e61f7a4c902a (field, enumerant, group, union) :Text;
 annotation snakeCase @0xd3b8e61f7a4c902b (struct) :Void;
 # These give names for the JSON of a web service (troupe/json/json.h). With snakeCase, `paidAt` is

@@ -400,7 +400,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
                                                 DeadlineOf(options, self_.Now(), read)));
   }
   if (kept_.turn->tentative) return RejectedCall(self_.parts->holder()->ForbidCall(target));
-  if (ChangesFromTransactionBody(target, options) &&
+  if (ChangesFromBody(target, options) &&
       !self_.shard.IsReadOnly({target, interface_id, method_id}))
     return RejectedCall(OrdinaryCallInBody());
   if (options.id) {
@@ -523,7 +523,7 @@ kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request, SendReq
   if (self_.stopped) return Deactivated();
   if (request.has_effect) kept_.RequireRun("Fetch() with a request that changes something");
   if (request.has_effect && TaskGroup::CurrentMayRunAgain())
-    Throw(NotInTransactionBody("use Fetch() with a request that changes something"));
+    Throw(NotInBody("use Fetch() with a request that changes something"));
   if (!records()) return send({.is_known = false});
   if (request.has_effect && IsRefusedForLoad()) return kj::NEVER_DONE;
   const ActorId service{0, request.target.substr(0, kKeyBytesMax)};

@@ -311,7 +311,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
                      const Payload& params, const CallMetadata& metadata,
                      std::string_view reply_note, Pacing pacing) {
   RequireTurnThatGoesOn("Tell()");
-  if (TaskGroup::CurrentMayRunAgain()) Throw(NotInTransactionBody("use Tell()"));
+  if (TaskGroup::CurrentMayRunAgain()) Throw(NotInBody("use Tell()"));
   if (target.type == 0) {
     Throw(
         Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));

@@ -97,7 +97,7 @@ uint64_t OfEncodedCall(capnp::Data::Reader bytes) {
 }
 
 bool HoldsEncodedCall(capnp::StructSchema::Field field) {
-  constexpr uint64_t kEncodedCall = 0xd3b8e61f7a4c9040;  // As in modules/patterns/topic.capnp.
+  constexpr uint64_t kEncodedCall = 0xd3b8e61f7a4c9040;  // As in troupe.capnp.
   for (const auto annotation : field.getProto().getAnnotations()) {
     if (annotation.getId() == kEncodedCall) return true;
   }

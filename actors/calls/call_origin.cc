@@ -78,15 +78,15 @@ kj::Promise<Payload> RejectedCall(kj::Exception&& why) {
 }
 
 // The work of a pool may run more than once anyway.
-bool ChangesFromTransactionBody(const ActorId& target, const SendOptions& options) {
+bool ChangesFromBody(const ActorId& target, const SendOptions& options) {
   return TaskGroup::CurrentMayRunAgain() && !options.is_read && !IsPoolKey(target.key);
 }
 
 kj::Exception OrdinaryCallInBody() {
-  return NotInTransactionBody("use an ordinary ref for a method without $Troupe.readOnly");
+  return NotInBody("use an ordinary ref for a method without $Troupe.readOnly");
 }
 
-kj::Exception NotInTransactionBody(std::string_view what) {
+kj::Exception NotInBody(std::string_view what) {
   return Failed(
       absl::StrCat("the body of a transaction cannot ", std::string(what),
                    ", because it may be undone and run again: call actors by tx.Get(), and "

@@ -48,7 +48,7 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
     if (client_ == nullptr) return Disconnected("the client has ended");
-    if (ChangesFromTransactionBody(target, options)) return RejectedCall(OrdinaryCallInBody());
+    if (ChangesFromBody(target, options)) return RejectedCall(OrdinaryCallInBody());
     return client_->caller_.Call({target, interface_id, method_id}, std::move(params), options,
                                  client_->options_.metadata, client_->options_.fail_fast);
   }

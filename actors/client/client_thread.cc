@@ -98,7 +98,7 @@ kj::Own<CallOrigin> Client::Thread::ShareAcrossThreads() {
 
 StartedCall Client::Thread::Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                                   Payload params, const SendOptions& options) {
-  if (ChangesFromTransactionBody(target, options))
+  if (ChangesFromBody(target, options))
     return StartedCall::Refused(RejectedCall(OrdinaryCallInBody()));
   Handoff<Payload> answer;
   StartedCall call{.later = answer.Receiver(), .completion = answer.completion()};

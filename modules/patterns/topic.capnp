@@ -18,15 +18,11 @@ interface Listener {
   # message.
 }
 
-annotation encodedCall @0xd3b8e61f7a4c9040 (field) :Void;
-# Marks a Data field that holds the parameters of a call. Their values count for a fingerprint
-# (actors/calls/call_fingerprint.h), and not their bytes.
-
 struct TopicMessage {
   # A TopicMessage is a call that the topic makes to each subscriber.
   interface @0 :UInt64;
   method @1 :UInt16;
-  params @2 :Data $Troupe.secret $encodedCall;
+  params @2 :Data $Troupe.secret $Troupe.encodedCall;
   # A Cap'n Proto message in standard framing, followed by its RefTable (call.capnp). Traces cannot
   # see which of its fields are secret, so they show none of it.
   user @3 :Text;    # The user of the public port who has published. Only the topic sets it.

@@ -35,7 +35,7 @@ class Probe::Tapped : public Base {
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
     if (type == nullptr && target.type != 0 && !observer)
       watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
-    if (!reads && ChangesFromTransactionBody(target, given)) ReportCallInBody(text);
+    if (!reads && ChangesFromBody(target, given)) ReportCallInBody(text);
     if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
     if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
 
@@ -71,7 +71,7 @@ class Probe::Tapped : public Base {
   // The code may catch the error that it gets for such a call, so this does not wait for that.
   void ReportCallInBody(const std::string& call) {
     const kj::Exception why =
-        kind_ == Deed::Kind::kTells ? NotInTransactionBody("use Tell()") : OrdinaryCallInBody();
+        kind_ == Deed::Kind::kTells ? NotInBody("use Tell()") : OrdinaryCallInBody();
     probe_.watch->report(
         absl::StrCat(by_->place, " ", call, " outside of its transaction: ", Words(why)));
   }

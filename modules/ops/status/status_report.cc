@@ -321,7 +321,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
     calls.unanswered = figures.getUnanswered();
     answer.call_figures[figures.getType()].Add(calls);
   }
-  for (auto one : frame.getWorkflows())
+  for (auto one : frame.getLastingWork())
     answer.workflows[ShownText(one.getMethod())] = {one.getEnded(), one.getFailed(),
                                                     one.getGotStuck()};
   answer.new_dead_letters = frame.getNewDeadLetters();

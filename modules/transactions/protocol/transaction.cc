@@ -197,7 +197,7 @@ Task<void> TransactionRun::Run() {
 }
 
 kj::Maybe<kj::Exception> Check(const TransactOptions& options) {
-  if (TaskGroup::CurrentMayRunAgain()) return NotInTransactionBody("begin another transaction");
+  if (TaskGroup::CurrentMayRunAgain()) return NotInBody("begin another transaction");
   if (options.limit > absl::ZeroDuration() && options.limit <= kLockLimitMax) return nullptr;
   return Failed(absl::StrCat("TransactOptions::limit must be from 1ms to ",
                              absl::FormatDuration(kLockLimitMax), ", got ",

@@ -70,7 +70,7 @@ size_t WorkflowMetrics::Count() const {
 }
 
 void WorkflowMetrics::AddCounts(StatusOfNode& status) const {
-  auto list = status.frame.initWorkflows(static_cast<unsigned>(counts_.size()));
+  auto list = status.frame.initLastingWork(static_cast<unsigned>(counts_.size()));
   for (unsigned i = 0; const auto& [key, counts] : counts_) {
     auto out = list[i++];
     out.setMethod(absl::StrCat(counts.type, ".", counts.method).c_str());
