@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Checks that everybody includes only the headers that are meant for them, that no module's
-PRIVATE_INCLUDES grow, and that no type is defined twice.
+PRIVATE_INCLUDES grow, that no type is defined twice, and that the core knows no module.
 
 Each CMakeLists.txt declares the levels of its headers: see troupe_layer() in
 tools/cmake/troupe.cmake. This script reads those declarations itself, so it needs no build.
@@ -15,6 +15,7 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from core_names import check_core_names
 from duplicate_types import check_types
 
 PUBLIC, MODULES, PRIVATE = "public", "modules", "private"
@@ -148,7 +149,7 @@ def main(arguments):
         return 0
     if arguments:
         sys.exit(__doc__)
-    faults = [*check_applications(layers), *check_bounds(layers), *check_types()]
+    faults = [*check_applications(layers), *check_bounds(layers), *check_types(), *check_core_names()]
     for layer in layers.values():
         faults += check_declarations(layer)
         if layer.folder.parent.name == "modules":

@@ -204,7 +204,7 @@ class HeadersTest(ProjectTest):
     def setUp(self):
         super().setUp()
         self.write({f"tools/tests/{name}": (TOOLS / "tests" / name).read_text()
-                    for name in ("check_headers.py", "duplicate_types.py")})
+                    for name in ("check_headers.py", "core_names.py", "duplicate_types.py")})
         self.write({"core/CMakeLists.txt": "troupe_layer(core HEADERS rank.h)",
                     "core/rank.h": "namespace troupe {\nstruct Rank {};\n}\nclass Global {};\n",
                     "tools/tests/private_includes.txt": "first 1\n"})
@@ -245,6 +245,17 @@ class HeadersTest(ProjectTest):
                         template <class Rank> void Sort() { struct Rank {}; }
                         // struct Rank {};
                         }"""})
+        self.expect(None)
+
+    def test_finds_a_module_that_the_core_knows(self):
+        self.write({"modules/first/first.capnp": "annotation mark @0xd3b8e61f7a4c9040 (field) :Void;"})
+        for text in ("bool call_workflow;", 'bool is = name == "HasWorkflows.list";', "uint8_t kFirstTable = 7;",
+                     "auto id = PartMethod(4, 0, 0);", "auto mark = 0xd3b8e61f7a4c9040ull;"):
+            self.write({"actors/type.h": f"\n{text}\n"})
+            self.expect("actors/type.h:2 knows a module")
+
+    def test_lets_the_core_mention_a_module(self):
+        self.write({"actors/type.h": 'auto why = "do this after the transaction";  // Or in a workflow.\n'})
         self.expect(None)
 
     def test_private_includes_do_not_grow(self):
