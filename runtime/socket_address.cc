@@ -176,6 +176,18 @@ std::string WithoutDnsPrefix(std::string name) {
   return name.find(':') == name.npos ? absl::StrCat(name, ":7100") : name;
 }
 
+bool IsLoopback(const std::string& address) {
+  auto parsed = SocketAddress::Parse(address);
+  if (!parsed.ok()) return false;
+  if (parsed->family() == AF_INET) {
+    const auto& in = *reinterpret_cast<const sockaddr_in*>(parsed->data());
+    return ntohl(in.sin_addr.s_addr) >> 24 == 127;
+  }
+  if (parsed->family() != AF_INET6) return false;
+  const auto& host = reinterpret_cast<const sockaddr_in6*>(parsed->data())->sin6_addr;
+  return IN6_IS_ADDR_LOOPBACK(&host) || (IN6_IS_ADDR_V4MAPPED(&host) && host.s6_addr[12] == 127);
+}
+
 std::string CountedPart(std::string_view peer_address) {
   const bool is_v6 = peer_address.starts_with('[');
   const std::string host(is_v6 ? peer_address.substr(1, peer_address.find(']') - 1)

@@ -47,6 +47,10 @@ class SocketAddress {
 // unchanged.
 std::string WithoutDnsPrefix(std::string name);
 
+// Returns true if a numeric address, host:port or [host]:port, can be reached only from this
+// machine.
+bool IsLoopback(const std::string& address);
+
 // Returns the part of "host:port" by which limits for each address tell peers apart. That is a
 // whole IPv4 address, or the first 64 bits of an IPv6 address, because one machine may have all
 // addresses that begin with the same 64 bits.

@@ -138,18 +138,6 @@ bool ListensOnAllAddresses(const std::string& listen) {
   return listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:");
 }
 
-bool IsLoopback(const std::string& address) {
-  auto parsed = SocketAddress::Parse(address);
-  if (!parsed.ok()) return false;
-  if (parsed->family() == AF_INET) {
-    const auto& in = *reinterpret_cast<const sockaddr_in*>(parsed->data());
-    return ntohl(in.sin_addr.s_addr) >> 24 == 127;
-  }
-  if (parsed->family() != AF_INET6) return false;
-  const auto& host = reinterpret_cast<const sockaddr_in6*>(parsed->data())->sin6_addr;
-  return IN6_IS_ADDR_LOOPBACK(&host) || (IN6_IS_ADDR_V4MAPPED(&host) && host.s6_addr[12] == 127);
-}
-
 std::optional<GossipSecrecy> ToGossipSecrecy(std::string_view mode) {
   if (mode == "required") return GossipSecrecy::kRequired;
   if (mode == "send") return GossipSecrecy::kSend;

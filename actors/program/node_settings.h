@@ -44,8 +44,4 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings);
 // Returns true for 0.0.0.0 and [::], which stand for all addresses of the machine.
 bool ListensOnAllAddresses(const std::string& listen);
 
-// Returns true if a numeric address, host:port or [host]:port, can be reached only from this
-// machine.
-bool IsLoopback(const std::string& address);
-
 }  // namespace troupe

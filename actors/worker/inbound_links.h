@@ -27,8 +27,6 @@
 
 namespace troupe {
 
-inline constexpr size_t kWaitingCallBytes = 512;  // Memory of a call, without its parameters.
-
 class InboundLinks final : private Link::Receiver {
  public:
   class Owner {

@@ -29,6 +29,8 @@
 
 namespace troupe {
 
+inline constexpr size_t kWaitingCallBytes = 512;  // Memory of a call, without its parameters.
+
 class WorkerExtension;
 
 struct WorkerSelf {

@@ -10,7 +10,7 @@ troupe_module(compute MODULES reminders state_map watches
   ACTORS node/jobs.capnp blobs/files.capnp teams/team.capnp bags/bag.capnp
   HEADERS bag.h blob.h blobs.h files.h map_file.h map_reduce.h map_reduce_job.h pairs.h
     program.h rank.h rank_data.h shared_dirs.h task_function.h task_process.h team.h volunteer.h
-  PRIVATE_INCLUDES actors/node/node_workers.h actors/worker/address_counts.h
+  PRIVATE_INCLUDES actors/node/node_workers.h
     actors/worker/new_connections.h rpc/link.h runtime/blocking_thread.h runtime/host_inbox.h
     runtime/os/child_process.h runtime/os/fd_watcher.h runtime/os/own_fd.h runtime/os/posix.h
     runtime/os/uv_host.h runtime/tls/security.h runtime/tls/tls_context.h runtime/usable_cores.h)

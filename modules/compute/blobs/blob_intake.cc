@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "troupe/actors/worker/address_counts.h"
 #include "troupe/compute/blob_files.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {

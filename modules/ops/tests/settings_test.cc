@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "troupe/actors/program/node_settings.h"
+#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {

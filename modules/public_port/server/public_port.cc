@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
-#include "troupe/actors/program/node_settings.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/http/server/http_origins.h"
 #include "troupe/patterns/topic.capnp.h"

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/router.h"
-#include "troupe/actors/worker/inbound_links.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/rpc/status.h"
 

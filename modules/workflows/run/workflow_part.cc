@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/activation/newer_calls.h"
-#include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/names/long_poll_ids.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/words.h"
