@@ -9,7 +9,7 @@ troupe_module(testing MODULES fetch presence reminders watches workflows DEPENDS
   PRIVATE_INCLUDES actors/calls/call.h actors/calls/caller_address.h actors/calls/method_context.h
     actors/replication/actor_store.h actors/replication/shard_replica.h
     actors/worker/worker_extension.h presence/protocol/visitor.h runtime/caught_observer.h
-    runtime/invariant.h runtime/user_code.h watches/protocol/shard_watches.h
+    runtime/user_code.h watches/protocol/shard_watches.h
     watches/protocol/watch_methods.h watches/protocol/watch_table.h workflows/test_observer.h
     workflows/workflows.capnp.h)
 target_link_libraries(troupe_testing PRIVATE $<BUILD_INTERFACE:GTest::gtest>)

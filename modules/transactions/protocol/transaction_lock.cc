@@ -13,6 +13,7 @@
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/transactions/protocol/lock_allowance.h"
 #include "troupe/transactions/protocol/run_checks.h"
 #include "troupe/transactions/protocol/transaction_message.h"
@@ -77,6 +78,8 @@ class TransactionLock final : public Holder {
   CommitReply Commit(const InboundCall& call);
   void Release(const InboundCall& call, const LockName& name);
   void Hear(const ActorCall& letter, uint16_t method, const LockName& name);
+  void CheckLock() const;
+  void CheckEndOfLock() const;
   void LetOthersPass();
   void Keep();
   void RollBack(std::string_view why);
@@ -196,8 +199,15 @@ bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
   return true;
 }
 
+void TransactionLock::CheckLock() const {
+  // A lock stands for the savepoint of its own transaction. Otherwise, the transaction's decision
+  // would keep or undo the changes of another one.
+  TROUPE_INVARIANT(locked() && kept_.savepoint != nullptr && kept_.savepoint->claim == lock_->id,
+                   self_.Name(), locked());
+}
+
 void TransactionLock::OnTurn(const Claim& claim) {
-  if (locked()) return;
+  if (locked()) return CheckLock();
   ActorLock lock = StampOf(claim);
   lock.grant = {self_.shard.lineage(), kept_.turn->number};
   lock.limit = std::clamp(LatestEndOf(claim) - self_.Now(), absl::ZeroDuration(), lock.limit);
@@ -371,6 +381,13 @@ bool TransactionLock::RefusesCommit(kj::Own<InboundCall>& call) {
 
 // ---- The end of the lock
 
+void TransactionLock::CheckEndOfLock() const {
+  CheckLock();
+  // A lock ends only between turns. A running turn would make its changes final after a rollback,
+  // or undo a part of a commit if it failed.
+  TROUPE_INVARIANT(!kept_.open(), self_.Name(), lock_->id);
+}
+
 // Those who have waited for this lock do not wait for the next ones of the same client, too.
 void TransactionLock::LetOthersPass() {
   const uint64_t owner = lock_->owner;
@@ -382,12 +399,14 @@ void TransactionLock::LetOthersPass() {
 }
 
 void TransactionLock::Keep() {
+  CheckEndOfLock();
   LetOthersPass();
   lock_ = nullptr;
   actor_.Release();
 }
 
 void TransactionLock::RollBack(std::string_view why) {
+  CheckEndOfLock();
   LetOthersPass();
   const auto lock = std::exchange(lock_, nullptr);
   self_.host.log().Debug(
