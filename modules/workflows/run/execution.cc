@@ -7,6 +7,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/recorded_request.h"
 #include "troupe/workflows/run/checksums.h"
@@ -827,6 +828,10 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
 }
 
 Execution::Taken Execution::Append(Step step) {
+  // A history only grows at its end. A new step that replaced a stored one, or followed from an
+  // input that was heard before, would let the next replay take another way.
+  TROUPE_INVARIANT(!replays() && !changed_.contains(steps_), id_, steps_, record_.steps, heard_,
+                   record_.heard);
   has_changes_ = true;
   step.heard = heard_;
   step.began = Now();

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/workflows/run/execution.h"
 
@@ -29,6 +30,9 @@ kj::Exception ErrorForWaiters(const kj::Exception& error, Status status) {
 }  // namespace
 
 void Execution::Store() {
+  // An aborted execution stores nothing, because its turn is undone. And nothing replaces the
+  // outcome of a workflow that has ended, because its waiters may have got that outcome.
+  TROUPE_INVARIANT(!abort_ && !record_.ended(), id_, record_.status);
   static const uint64_t build = ProgramBuild();
   if (record_.build == 0) record_.build = build;
   record_.markers = markers_.Encode();
@@ -57,6 +61,8 @@ void Execution::Store() {
 }
 
 void Execution::StoreSteps() {
+  // The record will count each step that is written. A step beyond its count would be lost.
+  TROUPE_INVARIANT(changed_.empty() || changed_.rbegin()->first < steps_, id_, steps_);
   for (const auto& [number, step] : std::exchange(changed_, {}))
     histories_.Write(id_, number, step);
   record_.steps = std::max(record_.steps, steps_);
