@@ -1,6 +1,7 @@
 #include "troupe/state_map/tree/map_page.h"
 
 #include "troupe/actors/names/big_endian.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/state_map/untyped_state_map.h"
 
 namespace troupe {
@@ -63,6 +64,9 @@ std::string MapPage::Encode(int level, std::span<const Entry> entries) {
 std::string MapPage::Splice(size_t index, size_t removed, std::span<const Entry> added) const {
   const std::string& in = *page_;
   const size_t count = size() - removed + added.size();
+  // The removed entries exist, and at least one entry is left. Otherwise, the new page would be
+  // malformed, and only the next activation would notice.
+  TROUPE_INVARIANT(index + removed <= size() && count > 0, index, removed, size(), count);
   size_t bytes =
       PageSlotOf(count) + BeginOf(index) - BeginOf(0) + BeginOf(size()) - BeginOf(index + removed);
   for (const Entry& entry : added) bytes += entry.key.size() + entry.value.size();

@@ -11,6 +11,7 @@
 #include "kj/common.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -272,6 +273,8 @@ std::vector<PageTree::Sibling> PageTree::WriteOrSplit(uint64_t number, int level
   // A new entry at the very end suggests that keys only rise, as in a log. The left page would then
   // get no more entries, so keep it full, and move only the new entry to the new page.
   if (added == Place::kLast) middle = entries.size() - 1;
+  // Both pages get an entry. An empty page would count as damaged when it is loaded again.
+  TROUPE_INVARIANT(middle > 0 && middle < entries.size(), name_, number, middle, entries.size());
   auto siblings = WriteOrSplit(number, level, entries.first(middle), Place::kInside);
   const bool cold = level == 0 && types_.starts_with(kDiskMapCode);
   const uint64_t second = next_number_++ | (cold ? kColdRow : 0);
@@ -301,6 +304,8 @@ bool PageTree::Erase(std::string_view key) {
 // because it has become empty.
 bool PageTree::EraseFrom(uint64_t number, const MapPage& page, std::string_view key) {
   size_t gone = page.level() == 0 ? page.CountBelow(key) : page.IndexOfChildFor(key);
+  // Erase() has just found the key by the same pages, so no other entry is erased in its place.
+  TROUPE_INVARIANT(page.level() > 0 || page.HasAt(gone, key), name_, number, gone, page.size());
   if (page.level() > 0 && EraseFrom(page.child(gone), ReadChild(page, gone), key)) {
     if (ReadChild(page, gone).bytes()->size() >= kSmallPageBytes) return true;
     const bool into_previous = gone > 0 && Merge(page, gone - 1);
