@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "troupe/disk/store/descriptor_wait.h"
 #include "troupe/disk/store/free_space.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/thread_name.h"
 #include "troupe/runtime/thread_owner.h"
 
@@ -161,6 +162,9 @@ absl::Status PosixLogFiles::Write(uint64_t file, uint64_t offset, std::string_vi
     if (ready.ok() && offset + bytes.size() > allocated_bytes_)
       ready = Allocate(offset + bytes.size());
   }
+  // The bytes go into the file that was asked for. In an earlier one, they would overwrite blocks
+  // whose calls have been answered.
+  TROUPE_INVARIANT(!ready.ok() || open_file_ == file, file, open_file_);
   while (ready.ok() && !bytes.empty()) {
     const ssize_t done = Retrying([&] {
       return ::pwrite(open_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));

@@ -28,6 +28,7 @@
 #include "troupe/disk/store/descriptor_wait.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/disk/store/record_rescue.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/thread_name.h"
@@ -476,6 +477,9 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
   read_only_ = full;
   db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
   std::lock_guard snapshots(mutex_);
+  // Close() has ended all snapshots. One of an earlier database would show records of another time,
+  // or of a store that has been replaced.
+  TROUPE_INVARIANT(open_db_ == nullptr && snapshots_.empty(), path_, snapshots_.size());
   return open_db_ = db_.get();
 }
 

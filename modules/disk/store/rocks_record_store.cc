@@ -8,6 +8,7 @@
 #include "kj/string.h"
 #include "troupe/disk/store/record_files.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
@@ -74,6 +75,11 @@ void RocksRecordStore::Close() {
     changed_.notify_one();
   }
   if (writer_.joinable()) writer_.join();
+  {
+    std::lock_guard lock(mutex_);
+    // The writer has taken each job that Add() has accepted, so no write is dropped in silence.
+    TROUPE_INVARIANT(waiting_.empty(), waiting_.size());
+  }
   files_->Close();
 }
 
