@@ -493,5 +493,14 @@ TEST(UnknownFields, InAUnionThatTheProgramWritesStopTheActor) {
   EXPECT_EQ(Meet(plain, moved, "(b = \"x\")", kMembers), "stops at S.b");
 }
 
+// Nodes and clients of all versions compare these hashes.
+TEST(SchemaOutline, KeepsItsHashes) {
+  capnp::SchemaParser parser;
+  const auto file = ParseDeclarations(parser, "interface A { m @0 (x :Int32 = -2); }");
+  const SchemaOutline outline = OutlineOf(file.getNested("A").asInterface());
+  EXPECT_THAT(outline.text, HasSubstr("c8861b1e91aeb91d"));  // The hash of the default value.
+  EXPECT_EQ(outline.hash, 3298909124397801571u);
+}
+
 }  // namespace
 }  // namespace troupe

@@ -26,6 +26,10 @@ class SimDiskTest : public SimTest {
   }
 };
 
+TEST_F(SimDiskTest, HasTheSameBirthInEveryBuild) {
+  EXPECT_EQ(directory().Birth(), 12638187200555641997u);
+}
+
 TEST_F(SimDiskTest, WrittenContentsSurviveAKill) {
   EXPECT_EQ(Read(), "(none)");
   auto start = world_.Now();

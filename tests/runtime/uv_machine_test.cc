@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <thread>
 #include <vector>
 
@@ -347,6 +348,16 @@ uint64_t StartTimeOf(pid_t pid) {
   char* at = std::strrchr(text, ')');
   for (int field = 2; field < 22; ++field) at = std::strchr(at + 1, ' ');
   return std::strtoull(at, nullptr, 10);
+}
+
+// Nodes of other versions on this machine compare the hash with their own. It differs with each
+// boot, so the test must compute it.
+TEST(UvMachine, KeepsItsHashOfTheBootId) {
+  std::string boot_id;
+  std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot_id);
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const unsigned char byte : boot_id + "\n") hash = (hash ^ byte) * 0x100000001b3;
+  EXPECT_EQ(MakeMachine()->process().boot_id_hash, hash);
 }
 
 TEST(UvMachine, SeesTheDeathOfAnotherProcess) {

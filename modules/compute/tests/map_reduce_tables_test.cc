@@ -42,6 +42,26 @@ void ExpectRising(std::vector<Key> keys) {
   }
 }
 
+TEST(MapReducePairs, KeepTheirFormat) {
+  const std::string key(127, 'k'), value(300, 'v');
+  std::string bytes;
+  internal::AppendPair(bytes, key, value);
+  EXPECT_EQ(bytes, "\x7f\xac\x02" + key + value);
+
+  bytes += "next";
+  std::string_view rest = bytes;
+  const internal::RawPair pair = internal::TakePair(rest);
+  EXPECT_EQ(pair.key, key);
+  EXPECT_EQ(pair.value, value);
+  EXPECT_EQ(rest, "next");
+}
+
+TEST(MapReducePairs, AreRefusedIfIncomplete) {
+  const std::string endless(11, '\x80');
+  for (std::string_view bad : {"", "\x01", "\x01\x80", "\x01\x01k", "\x02\x01k", endless.c_str()})
+    EXPECT_THAT(ErrorOf([&] { internal::TakePair(bad); }), HasSubstr("no pairs"));
+}
+
 TEST(MapReduceKeys, NumbersSortByTheirValues) {
   enum class Sign : int8_t { kMinus = -1, kZero, kPlus };
   constexpr double kInfinity = std::numeric_limits<double>::infinity();

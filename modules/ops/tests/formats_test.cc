@@ -1,0 +1,60 @@
+// Pins the bytes that this module sends and stores (docs/formats.md).
+#include <string>
+#include <tuple>
+
+#include "absl/strings/escaping.h"
+#include "gtest/gtest.h"
+#include "troupe/ops/backup/backup_file.h"
+#include "troupe/ops/backup/shard_calls.h"
+#include "troupe/ops/load/load_codec.h"
+#include "troupe/rpc/message_bytes.h"
+
+namespace troupe::formats_test {
+
+std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
+
+TEST(OpsFormats, OfALoadFrame) {
+  MessageOut<wire::LoadFrame> out;
+  EncodeLoad({LoadMessage::Kind::kAcceptForCount, 1200, 77, 1234567, 300}, *out.operator->());
+  EXPECT_EQ(Hex(out.ToBytes()),
+            "000000000400000000000000030000000500b0044d00000087d61200000000002c01000000000000");
+
+  const auto read = DecodeLoad(*MessageIn<wire::LoadFrame>(out.ToBytes()));
+  ASSERT_TRUE(read);
+  EXPECT_EQ(std::tie(read->kind, read->load, read->shard, read->epoch, read->shard_load),
+            std::tuple(LoadMessage::Kind::kAcceptForCount, 1200, 77u, 1234567u, 300));
+
+  out->setKind(static_cast<wire::LoadFrame::Kind>(6));
+  EXPECT_FALSE(DecodeLoad(*MessageIn<wire::LoadFrame>(out.ToBytes())));
+}
+
+TEST(OpsFormats, OfAStoredName) {
+  MessageOut<wire::ExportAnswer> out;
+  WriteName({7, "k\xff"}, out->initNext());
+  EXPECT_EQ(Hex(out.ToBytes()),
+            "000000000e0000000000000004000600000000000000000000000000000000000000000000000000"
+            "0000000000000000000000000000000000000000000000000c000000010001000000000000000000"
+            "00000000000000000000000000000000070000000000000001000000120000006bff000000000000");
+}
+
+TEST(OpsFormats, OfAManifest) {
+  const Manifest manifest{.info = {.id = {1, 2},
+                                   .cluster = {3, 4},
+                                   .made_at = absl::FromUnixSeconds(5),
+                                   .lineages = {{6, 7}, {8, 9}},
+                                   .lacks = "all"},
+                          .base = {10, 11},
+                          .shards = {{6, {12, {{13, 14, 15}, {16, 17, 18}}}}, {8, {}}},
+                          .blobs = {"blobs", {19}}};
+  EXPECT_EQ(Hex(manifest.Encode()),
+            "00000000220000000000000001000900050000000000000020000000020000002400000002000000"
+            "28000000020000003d000000370000003500000007000000250000002a000000290000000d000000"
+            "00000000000000001d00000022000000010000000000000002000000000000000a00000000000000"
+            "0b0000000000000003000000000000000400000000000000626c6f6273000000616c6c0000000000"
+            "130000000000000000000000020003000800000002000100060000000c0000000700000000000000"
+            "0d000000270000000800000000000000090000000000000015000000070000000800000002000000"
+            "0d000000000000000e0000000f000000100000000000000011000000120000000000000002000000"
+            "1801000000000000b9a3929e0100000074726f757065626b");
+}
+
+}  // namespace troupe::formats_test
