@@ -2,13 +2,11 @@
 
 #include <cstdio>
 
+#include "troupe/runtime/fnv.h"
+
 namespace troupe {
 
-Random Random::Fork(std::string_view name) const {
-  uint64_t hash = 0xcbf29ce484222325ull ^ state_;  // FNV-1a over the name, seeded with state_.
-  for (unsigned char c : name) hash = (hash ^ c) * 0x100000001b3ull;
-  return Random(hash);
-}
+Random Random::Fork(std::string_view name) const { return Random(Fnv1a(name, state_)); }
 
 std::string Id128::ToString() const {
   char text[33];

@@ -13,15 +13,10 @@
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
+#include "troupe/runtime/fnv.h"
 
 namespace troupe {
 namespace {
-
-uint64_t HashOf(std::string_view text) {  // FNV-1a, which is the same in every program.
-  uint64_t hash = 0xcbf29ce484222325ull;
-  for (char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3ull;
-  return hash;
-}
 
 // Returns a hash of a field's default value, or "-" for zero, null and empty texts. The outline
 // needs it because Cap'n Proto stores a number XORed with its default, so another default changes
@@ -37,7 +32,7 @@ std::string DefaultOf(capnp::schema::Value::Reader value) {
                      (value.isData() && value.getData().size() == 0);
   if (zero && empty) return "-";
   const auto words = capnp::canonicalize(value);
-  return absl::StrCat(absl::Hex(HashOf({words.asChars().begin(), words.asChars().size()})));
+  return absl::StrCat(absl::Hex(Fnv1a({words.asChars().begin(), words.asChars().size()})));
 }
 
 std::string Quoted(const std::string& name) {
@@ -159,7 +154,7 @@ class Writer {
 };
 
 SchemaOutline Hashed(std::string text) {
-  const uint64_t hash = HashOf(text);
+  const uint64_t hash = Fnv1a(text);
   return {std::move(text), hash};
 }
 

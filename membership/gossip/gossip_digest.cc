@@ -1,14 +1,11 @@
 #include "troupe/membership/gossip/gossip_digest.h"
 
+#include "troupe/runtime/fnv.h"
+
 namespace troupe {
 namespace {
 
-// FNV-1a hash. Mix() is the final step of SplitMix64.
-uint64_t HashOf(std::string_view text) {
-  uint64_t hash = 0xCBF29CE484222325ull;
-  for (char c : text) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001B3ull;
-  return hash;
-}
+// The final step of SplitMix64.
 uint64_t Mix(uint64_t z) {
   z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ull;
   z = (z ^ (z >> 27)) * 0x94D049BB133111EBull;
@@ -18,12 +15,12 @@ uint64_t Mix(uint64_t z) {
 }  // namespace
 
 uint16_t BucketOf(std::string_view name) {
-  return static_cast<uint16_t>(Mix(HashOf(name)) % kDigestBuckets);
+  return static_cast<uint16_t>(Mix(Fnv1a(name)) % kDigestBuckets);
 }
 
 uint64_t DigestOf(const MemberId& id, uint64_t incarnation, MemberState state) {
   if (!IsHere(state)) return 0;
-  uint64_t hash = Mix(HashOf(id.name) + 1);
+  uint64_t hash = Mix(Fnv1a(id.name) + 1);
   for (uint64_t part :
        {id.nonce.hi, id.nonce.lo, id.boot, incarnation, static_cast<uint64_t>(state)}) {
     hash = Mix(hash * 0x9E3779B97F4A7C15ull + part);

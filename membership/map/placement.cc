@@ -9,6 +9,7 @@
 
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/runtime/fnv.h"
 
 namespace troupe {
 
@@ -170,10 +171,7 @@ bool IsLastReplica(const ShardEntry& shard, const ReplicaNodes& replica_nodes, R
 }
 
 uint64_t PlacementScore(ShardId shard, std::string_view node) {
-  // FNV-1a hash of the name, then mixed with the shard id.
-  uint64_t hash = 0xcbf29ce484222325ull;
-  for (unsigned char c : node) hash = (hash ^ c) * 0x100000001b3ull;
-  hash ^= (uint64_t{shard} + 1) * 0x9E3779B97F4A7C15ull;
+  uint64_t hash = Fnv1a(node) ^ ((uint64_t{shard} + 1) * 0x9E3779B97F4A7C15ull);
   hash = (hash ^ (hash >> 30)) * 0xBF58476D1CE4E5B9ull;
   hash = (hash ^ (hash >> 27)) * 0x94D049BB133111EBull;
   return hash ^ (hash >> 31);

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "troupe/runtime/fnv.h"
 #include "troupe/runtime/os/fd_watcher.h"
 #include "troupe/runtime/os/posix.h"
 
@@ -41,12 +42,8 @@ uint64_t StartTime(int64_t pid) {
 }
 
 uint64_t HashOfBootId() {
-  std::string text = ReadText("/proc/sys/kernel/random/boot_id");
-  if (text.empty()) return 0;
-  // Uses FNV-1a, because every process must compute the same hash.
-  uint64_t hash = 0xcbf29ce484222325ull;
-  for (unsigned char c : text) hash = (hash ^ c) * 0x100000001b3ull;
-  return hash;
+  const std::string text = ReadText("/proc/sys/kernel/random/boot_id");
+  return text.empty() ? 0 : Fnv1a(text);
 }
 
 uint64_t OwnPidNamespace() {

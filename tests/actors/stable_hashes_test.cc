@@ -6,12 +6,19 @@
 #include "gtest/gtest.h"
 #include "troupe/membership/gossip/gossip_digest.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/runtime/fnv.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe::stable_hashes_test {
 
 // Has bytes above 127, which are negative where char is signed.
 constexpr std::string_view kName = "n\xc3\xb6\xff-1";
+
+TEST(Fnv1a, GivesTheVectorsOfItsSpecification) {
+  EXPECT_EQ(Fnv1a(""), 0xcbf29ce484222325u);
+  EXPECT_EQ(Fnv1a("a"), 0xaf63dc4c8601ec8cu);
+  EXPECT_EQ(Fnv1a("foobar"), 0x85944171f73967e8u);
+}
 
 TEST(StableHashes, OfTheNamesOfGenerators) {
   EXPECT_EQ(Random(0).Fork("").Next(), 14087677454934409008u);

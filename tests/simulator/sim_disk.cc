@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/runtime/fnv.h"
 #include "troupe/sim/sim_log_files.h"
 #include "troupe/sim/sim_process.h"
 #include "troupe/sim/sim_record_store.h"
@@ -64,7 +65,7 @@ class SimDirectory final : public DataDirectory {
 SimDisk::SimDisk(std::string name, Random random)
     : name_(std::move(name)),
       random_(random),
-      birth_(BirthOf(name_)),
+      birth_(Fnv1a(name_) | 1),
       record_store_(std::make_unique<SimRecords>(*this, random.Fork("record store"))),
       log_(std::make_unique<SimLogFolder>(*this, random.Fork("log"))) {}
 
@@ -81,14 +82,6 @@ absl::StatusOr<kj::Own<DataDirectory>> SimDisk::Open(internal::SimProcess& proce
   }
   holder_ = &process;
   return kj::Own<DataDirectory>(kj::heap<internal::SimDirectory>(*this, process));
-}
-
-// Returns a hash of the disk's name. Birth() returns this number in place of the time at which the
-// disk was created. FNV-1a gives the same hash in every build.
-uint64_t SimDisk::BirthOf(std::string_view name) {
-  uint64_t hash = 0xcbf29ce484222325ull;
-  for (unsigned char c : name) hash = (hash ^ c) * 0x100000001b3ull;
-  return hash | 1;
 }
 
 void SimDisk::Clear(SimDiskFault fault) {

@@ -114,11 +114,10 @@ class SimDisk {
   absl::Duration WriteTime(Random& random) const;
   void Finish(const std::string& name);
 
-  static uint64_t BirthOf(std::string_view name);
-
   std::string name_;
   Random random_;
-  uint64_t birth_;  // Returned by Birth(). CopyFrom() does not copy it.
+  // A hash of the name, which Birth() returns in place of a time. CopyFrom() does not copy it.
+  uint64_t birth_;
   internal::SimProcess* holder_ = nullptr;
   std::set<SimDiskFault> faults_;
   bool was_set_back_ = false;
