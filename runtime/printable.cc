@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <optional>
+#include <utility>
 
 namespace troupe {
 namespace {
@@ -16,18 +17,34 @@ std::optional<char> EscapedByteAt(std::string_view text, size_t at) {
 
 }  // namespace
 
+bool Utf8Check::Add(std::string_view part) {
+  for (const char next : part) {
+    const auto byte = static_cast<uint8_t>(next);
+    if (missing_ > 0) {
+      if (byte < std::exchange(low_, 0x80) || byte > std::exchange(high_, 0xbf)) return false;
+      --missing_;
+    } else if (byte >= 0x80) {
+      if (byte < 0xc2 || byte > 0xf4) return false;
+      missing_ = byte < 0xe0 ? 1 : byte < 0xf0 ? 2 : 3;
+      low_ = byte == 0xe0 ? 0xa0 : byte == 0xf0 ? 0x90 : 0x80;   // No overlong forms.
+      high_ = byte == 0xed ? 0x9f : byte == 0xf4 ? 0x8f : 0xbf;  // No surrogates, no U+110000.
+    }
+  }
+  return true;
+}
+
+bool IsUtf8(std::string_view text) {
+  Utf8Check check;
+  return check.Add(text) && check.complete();
+}
+
 Utf8Character Utf8Character::FirstOf(std::string_view text) {
   const auto byte = [text](size_t i) -> char32_t { return static_cast<unsigned char>(text[i]); };
   if (byte(0) < 0x80) return {byte(0), 1};
   const size_t size = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
-  if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < size) return {};
+  if (!IsUtf8(text.substr(0, size))) return {};
   char32_t code = byte(0) & (0x7fu >> size);
-  for (size_t i = 1; i < size; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return {};
-    code = code << 6 | (byte(i) & 0x3f);
-  }
-  const bool overlong = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
-  if (overlong || (code >= 0xd800 && code <= 0xdfff) || code > 0x10ffff) return {};
+  for (size_t i = 1; i < size; ++i) code = code << 6 | (byte(i) & 0x3f);
   return {code, size};
 }
 
@@ -71,16 +88,6 @@ std::string ParseShownKey(std::string_view shown) {
     if (byte) i += 3;
   }
   return out;
-}
-
-bool IsUtf8(std::string_view text) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (static_cast<unsigned char>(text[i]) < 0x80) continue;
-    const auto next = Utf8Character::FirstOf(text.substr(i));
-    if (next.code == Utf8Character::kMalformed) return false;
-    i += next.bytes - 1;
-  }
-  return true;
 }
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,19 @@ std::string Printable(std::string_view text);
 // start of an escape is escaped, too.
 std::string ShownKey(std::string_view key);
 std::string ParseShownKey(std::string_view shown);
+
+// Checks that a text is UTF-8 (RFC 3629), also if it arrives in parts. Overlong forms, surrogates
+// and codes above U+10FFFF are not valid.
+class Utf8Check {
+ public:
+  // Returns false at the first byte that cannot be right. Do not use the object after that.
+  bool Add(std::string_view part);
+  bool complete() const { return missing_ == 0; }  // False in the middle of a character.
+
+ private:
+  uint8_t missing_ = 0;
+  uint8_t low_ = 0x80, high_ = 0xbf;  // The range of the next byte within a character.
+};
 
 bool IsUtf8(std::string_view text);
 

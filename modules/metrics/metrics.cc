@@ -10,7 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "kj/encoding.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -23,10 +23,6 @@ bool IsName(std::string_view name) {
 }
 
 // Prometheus refuses a whole page for one byte that is not UTF-8.
-bool IsUtf8(std::string_view text) {
-  return !kj::encodeUtf16(kj::arrayPtr(text.data(), text.size())).hadErrors;
-}
-
 bool IsLabelValue(std::string_view value) {
   return value.size() <= Metrics::kLabelBytesMax && IsUtf8(value);
 }

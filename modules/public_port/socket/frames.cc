@@ -14,11 +14,6 @@ Received Violation(std::string why, CloseCode code = CloseCode::kProtocolError) 
 }
 Received NotUtf8() { return Violation("expected text in UTF-8", CloseCode::kInvalidText); }
 
-bool IsUtf8(std::string_view text) {
-  Utf8Check check;
-  return check.Add(text) && check.complete();
-}
-
 Received ReadClose(const std::string& payload) {
   if (payload.empty()) return {Received::Kind::kClose};
   const int code = payload.size() < 2 ? 0 : uint8_t(payload[0]) << 8 | uint8_t(payload[1]);
@@ -51,22 +46,6 @@ void AppendClose(CloseCode code, std::string_view reason, std::string& out) {
   reason = reason.substr(0, kControlBytesMax - number.size());
   while (!IsUtf8(reason)) reason.remove_suffix(1);
   AppendFrame(Opcode::kClose, {number, reason}, out);
-}
-
-bool Utf8Check::Add(std::string_view part) {
-  for (const char next : part) {
-    const auto byte = static_cast<uint8_t>(next);
-    if (missing_ > 0) {
-      if (byte < std::exchange(low_, 0x80) || byte > std::exchange(high_, 0xbf)) return false;
-      --missing_;
-    } else if (byte >= 0x80) {
-      if (byte < 0xc2 || byte > 0xf4) return false;
-      missing_ = byte < 0xe0 ? 1 : byte < 0xf0 ? 2 : 3;
-      low_ = byte == 0xe0 ? 0xa0 : byte == 0xf0 ? 0x90 : 0x80;   // No overlong forms.
-      high_ = byte == 0xed ? 0x9f : byte == 0xf4 ? 0x8f : 0xbf;  // No surrogates, no U+110000.
-    }
-  }
-  return true;
 }
 
 std::optional<Received> FrameReader::Read(std::string_view& input, size_t message_bytes_max) {

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "troupe/runtime/printable.h"
+
 namespace troupe::websocket {
 
 enum class Opcode : uint8_t {
@@ -38,17 +40,6 @@ enum class CloseCode : uint16_t {
 // The payload is all `parts`, joined.
 void AppendFrame(Opcode opcode, std::initializer_list<std::string_view> parts, std::string& out);
 void AppendClose(CloseCode code, std::string_view reason, std::string& out);
-
-// Checks a text that arrives in parts (RFC 3629).
-class Utf8Check {
- public:
-  bool Add(std::string_view part);  // Returns false at the first byte that cannot be right.
-  bool complete() const { return missing_ == 0; }
-
- private:
-  uint8_t missing_ = 0;
-  uint8_t low_ = 0x80, high_ = 0xbf;  // The range of the next byte within a character.
-};
 
 struct Received {
   enum class Kind : uint8_t { kFragment, kText, kBinary, kPing, kPong, kClose, kViolation };
