@@ -12,7 +12,7 @@ troupe_layer(actors DEPENDS troupe::membership
     stored_structs.h type_table.h wake_time.h call.capnp.h activation/offline_run.h calls/any_capability.h
     calls/call_fingerprint.h calls/generated.h calls/known_fields.h
     calls/ref_message.h names/actor_name.h names/big_endian.h names/child_key.h names/long_poll_ids.h
-    names/observer_key.h names/pool_key.h names/renamed.h names/row_id.h names/shard_of.h
+    names/observer_key.h names/pool_key.h names/renamed.h names/row_id.h names/shard_of.h names/varint.h
     program/program_command.h program/settings.h
     calls/limits.h calls/values.h schemas/secrets.h schemas/unknown_fields.h schemas/value_form.h)
 

@@ -24,6 +24,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "troupe/actors/names/varint.h"
 #include "troupe/compute/blob.h"
 #include "troupe/compute/rank_data.h"
 
@@ -44,24 +45,14 @@ struct RawPair {
   std::string_view value;
 };
 
-inline uint64_t TakeVarint(std::string_view& bytes) {
-  uint64_t number = 0;
-  for (int shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const uint64_t byte = static_cast<uint8_t>(bytes.front());
-    bytes.remove_prefix(1);
-    number |= (byte & 127) << shift;
-    if (byte < 128) return number;
-  }
-  ThrowBadPairs();
-}
-
 // Removes the first pair from `bytes`, and returns it. Throws FAILED if the pair is incomplete.
 inline RawPair TakePair(std::string_view& bytes) {
-  const uint64_t key = TakeVarint(bytes);
-  const uint64_t value = TakeVarint(bytes);
-  if (key > bytes.size() || value > bytes.size() - key) ThrowBadPairs();
-  const RawPair pair{{bytes.data(), key}, {bytes.data() + key, value}};
-  bytes.remove_prefix(key + value);
+  VarintReader in(bytes);
+  const uint64_t key_bytes = in.Number();
+  const uint64_t value_bytes = in.Number();
+  const RawPair pair{in.Bytes(key_bytes), in.Bytes(value_bytes)};
+  if (!in.ok()) ThrowBadPairs();
+  bytes = in.rest();
   return pair;
 }
 

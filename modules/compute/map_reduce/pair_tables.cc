@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe::internal {
@@ -25,12 +26,6 @@ void PrefetchBeyond(const char* at) {
   }
 }
 
-char* WriteVarint(uint64_t number, char* out) {
-  for (; number >= 128; number >>= 7) *out++ = char(number | 128);
-  *out++ = char(number);
-  return out;
-}
-
 }  // namespace
 
 uint64_t PrefixOf(std::string_view key) {
@@ -47,8 +42,8 @@ uint64_t PrefixOf(std::string_view key) {
 void ThrowBadPairs() { Throw(Failed("these bytes are no pairs with the types of this job")); }
 
 void AppendPair(std::string& bytes, std::string_view key, std::string_view value) {
-  char sizes[20];
-  const char* end = WriteVarint(value.size(), WriteVarint(key.size(), sizes));
+  char sizes[2 * kVarintBytesMax];
+  const char* end = PutVarints(sizes, key.size(), value.size());
   for (const char* at = sizes; at != end; ++at) bytes.push_back(*at);
   bytes.append(key).append(value);
 }

@@ -3,14 +3,15 @@
 // Source: Knuth, "The art of computer programming", volume 3, 5.4.1.
 #include <deque>
 
+#include "troupe/actors/names/varint.h"
 #include "troupe/compute/map_reduce/job_task.h"
 
 namespace troupe::map_reduce {
 namespace {
 
 constexpr int kOutputReplicas = 2;
-constexpr uint64_t kPairSizesBytesMax = 20;  // The two varints.
-constexpr uint64_t kRunEnded = UINT64_MAX;   // Above the prefix of any key.
+constexpr uint64_t kPairSizesBytesMax = 2 * kVarintBytesMax;
+constexpr uint64_t kRunEnded = UINT64_MAX;  // Above the prefix of any key.
 
 // Keeps a window of each run in memory. A window has at least the key of the run's next pair.
 class MergedRuns final : public internal::KeySource {
@@ -126,11 +127,11 @@ class MergedRuns final : public internal::KeySource {
         MoveWindow(number, bytes);
     };
     need(std::min(kPairSizesBytesMax, run.rest.size));
-    std::string_view rest = run.unread;
-    const uint32_t key_bytes = internal::TakeVarint(rest), value_bytes = internal::TakeVarint(rest);
-    run.key_end = run.unread.size() - rest.size() + key_bytes;
+    VarintReader sizes(run.unread);
+    const uint32_t key_bytes = sizes.Number(), value_bytes = sizes.Number();
+    run.key_end = run.unread.size() - sizes.rest().size() + key_bytes;
     run.pair_end = run.key_end + value_bytes;
-    if (run.pair_end > run.rest.size) internal::ThrowBadPairs();
+    if (!sizes.ok() || run.pair_end > run.rest.size) internal::ThrowBadPairs();
     need(run.pair_end <= run.window_bytes ? run.pair_end : run.key_end);
     // The processor does not foresee the reads of so many runs.
     for (const size_t ahead : {128, 192})
