@@ -1,6 +1,7 @@
 #include "troupe/workflows/recorded_value.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/fail.h"
 
@@ -16,21 +17,17 @@ std::vector<capnp::Schema>& Schemas() {
   return schemas;
 }
 
-// Seven bits in each byte, the lowest first. The eighth bit says that more follow.
 void PutNumber(uint64_t number, std::string& out) {
-  for (; number >= 0x80; number >>= 7) out += static_cast<char>(number | 0x80);
-  out += static_cast<char>(number);
+  char bytes[kVarintBytesMax];
+  out.append(bytes, PutVarint(bytes, number));
 }
 
 uint64_t TakeNumber(std::string_view& in) {
-  uint64_t number = 0;
-  for (int shift = 0; shift < 64 && !in.empty(); shift += 7) {
-    const auto byte = static_cast<unsigned char>(in.front());
-    in.remove_prefix(1);
-    number |= uint64_t{byte & 0x7fu} << shift;
-    if (byte < 0x80) return number;
-  }
-  ThrowCut();
+  VarintReader reader(in);
+  const uint64_t number = reader.Number();
+  if (!reader.ok()) ThrowCut();
+  in = reader.rest();
+  return number;
 }
 
 // As a bug, it makes the workflow stuck, instead of letting it fail and compensate.
