@@ -58,6 +58,19 @@ void AppendHelp(std::string& out, const std::string& left, const std::string& ri
   AppendWrapped(out, right);
 }
 
+// An argument of the form --name or --name=value.
+struct FlagArgument {
+  std::string name;
+  std::optional<std::string> value;
+};
+
+std::optional<FlagArgument> AsFlag(const std::string& argument) {
+  if (!argument.starts_with("--") || argument.size() == 2) return std::nullopt;
+  const size_t equals = argument.find('=');
+  if (equals == argument.npos) return FlagArgument{argument.substr(2), std::nullopt};
+  return FlagArgument{argument.substr(2, equals - 2), argument.substr(equals + 1)};
+}
+
 template <typename T>
 void AddNumber(Flags& flags, std::string name, T& number, Flags::Range<T> range, std::string help) {
   std::string expected =
@@ -128,23 +141,22 @@ absl::Status Flags::Read(const std::vector<std::string>& arguments) const {
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     if (argument == "--help") return absl::CancelledError(Help());
-    if (!argument.starts_with("--") || argument.size() == 2) {
+    const std::optional<FlagArgument> given = AsFlag(argument);
+    if (!given) {
       if (parse_word_(argument)) continue;
       return absl::InvalidArgumentError(absl::StrCat(word_complaint_, " \"", argument, "\""));
     }
-    const size_t equals = argument.find('=');
-    const std::string name = argument.substr(2, equals == argument.npos ? equals : equals - 2);
-    const auto row = std::find_if(rows_.begin(), rows_.end(),
-                                  [&](const Row& known) { return known.flag.name == name; });
-    if (row == rows_.end()) {
+    const std::string& name = given->name;
+    const Row* const row = Find(name);
+    if (row == nullptr) {
       std::vector<std::string> known;
       for (const Row& other : rows_) known.push_back(other.flag.name);
       return absl::InvalidArgumentError(absl::StrCat(
           "unknown flag --", name, "; the nearest known is --", NearestWord(name, known)));
     }
     std::string value;
-    if (equals != argument.npos) {
-      value = argument.substr(equals + 1);
+    if (given->value) {
+      value = *given->value;
     } else if (row->flag.placeholder.empty()) {
       value = "true";
     } else if (i + 1 < arguments.size()) {
@@ -158,6 +170,19 @@ absl::Status Flags::Read(const std::vector<std::string>& arguments) const {
     if (absl::Status taken = row->take(value); !taken.ok()) return taken;
   }
   return absl::OkStatus();
+}
+
+size_t Flags::CountArguments(const std::string& argument) const {
+  const std::optional<FlagArgument> given = AsFlag(argument);
+  const Row* const row = given ? Find(given->name) : nullptr;
+  if (row == nullptr) return 0;
+  return given->value || row->flag.placeholder.empty() ? 1 : 2;
+}
+
+const Flags::Row* Flags::Find(const std::string& name) const {
+  const auto row =
+      std::ranges::find_if(rows_, [&](const Row& known) { return known.flag.name == name; });
+  return row == rows_.end() ? nullptr : &*row;
 }
 
 std::string Flags::Help() const {

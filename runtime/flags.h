@@ -15,6 +15,7 @@
 // Errors: InvalidArgument. The message names the flag, the expected value and the given value.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -66,6 +67,10 @@ class Flags {
   // Reads the arguments in order, and sets the variables. Stops at the first error. If it meets
   // --help, it returns Cancelled, with Help() as the message.
   absl::Status Read(const std::vector<std::string>& arguments) const;
+  // For a command line that also has words for another parser: returns how many arguments belong to
+  // the flag that begins with `argument`. That is 2 for `--nodes 5`, 1 for `--nodes=5` or a switch,
+  // and 0 if `argument` is none of these flags.
+  size_t CountArguments(const std::string& argument) const;
   // Returns a help text that lists all flags, with their valid values and defaults.
   std::string Help() const;
 
@@ -74,6 +79,8 @@ class Flags {
     Flag flag;
     Take take;
   };
+
+  const Row* Find(const std::string& name) const;  // Null if there is no such flag.
 
   std::vector<Row> rows_;
   std::string word_complaint_ = "expected a flag, got";

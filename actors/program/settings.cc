@@ -67,18 +67,22 @@ std::string AsToml(const Setting& setting) {
   return absl::StrCat("[", out, "]");
 }
 
-// Builds the command-line parser. It has one flag for each setting, and calls `take` with the
-// setting's name and value when it reads such a flag. It also has --print-config, which sets
-// `print` to true.
-Flags ParserOf(const std::vector<Setting>& settings,
-               const std::function<absl::Status(const std::string&, const std::string&)>& take,
-               bool& print) {
+using TakeSetting = std::function<absl::Status(const std::string& name, const std::string& value)>;
+
+// Returns one flag for each setting, which passes its value to `take`.
+Flags FlagsOfSettings(const std::vector<Setting>& settings, const TakeSetting& take) {
   Flags flags;
   for (const auto& setting : settings) {
     const SettingInfo& info = setting.info;
     flags.Add({info.name, info.placeholder, info.fallback, info.expected, info.help},
               [take, name = info.name](const std::string& value) { return take(name, value); });
   }
+  return flags;
+}
+
+// Builds the command-line parser. Beside the settings, it has --print-config, which sets `print`.
+Flags ParserOf(const std::vector<Setting>& settings, const TakeSetting& take, bool& print) {
+  Flags flags = FlagsOfSettings(settings, take);
   flags.Switch("print-config", print, "Prints every setting and where it comes from, then exits.");
   flags.Switch("version", print, "Prints the version of troupe, then exits.");
   flags.Words("expected a flag such as --listen, got", [](const std::string&) { return false; });
@@ -155,14 +159,9 @@ absl::StatusOr<Settings> Settings::Read(const std::vector<SettingInfo>& table,
 
 size_t Settings::CountArguments(const std::vector<SettingInfo>& table,
                                 const std::vector<std::string>& arguments, size_t at) {
-  const std::string& argument = arguments[at];
-  if (argument == "--print-config") return 1;
-  if (!argument.starts_with("--")) return 0;
-  const size_t equals = argument.find('=');
-  const auto row =
-      std::ranges::find(table, argument.substr(0, equals).substr(2), &SettingInfo::name);
-  if (row == table.end()) return 0;
-  return equals != argument.npos || row->placeholder.empty() || at + 1 == arguments.size() ? 1 : 2;
+  if (arguments[at] == "--print-config") return 1;
+  const Flags flags = FlagsOfSettings(Settings(table).settings_, nullptr);
+  return std::min(flags.CountArguments(arguments[at]), arguments.size() - at);
 }
 
 absl::Status Settings::TakeFlags(const std::vector<std::string>& arguments) {

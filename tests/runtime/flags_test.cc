@@ -75,6 +75,15 @@ TEST(Flags, ErrorsSayWhatWasExpected) {
   EXPECT_EQ(std::string(Flags().Read({"x"}).message()), "expected a flag, got \"x\"");
 }
 
+TEST(Flags, CountTheArgumentsOfTheirOwnFlags) {
+  const Program program;
+  EXPECT_EQ(program.flags.CountArguments("--nodes"), 2u);
+  for (const char* whole : {"--nodes=5", "--name=", "--json", "--json=false"})
+    EXPECT_EQ(program.flags.CountArguments(whole), 1u) << whole;
+  for (const char* other : {"", "--", "nodes", "-nodes", "--node", "--nodes-here=1", "--help"})
+    EXPECT_EQ(program.flags.CountArguments(other), 0u) << other;
+}
+
 TEST(Flags, HelpShowsWhatIsExpectedAndTheDefaults) {
   const std::string help = Program().flags.Help();
   EXPECT_THAT(help,

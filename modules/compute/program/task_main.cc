@@ -102,21 +102,17 @@ int ReadFlagsAndVolunteer(std::vector<char*>& arguments, const std::string& prog
 }
 
 absl::Status TakeTaskThreadsFlag(std::vector<char*>& arguments, size_t& threads) {
-  std::vector<std::string> own;
-  std::vector<char*> others;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    const std::string_view word = arguments[i];
-    if (word != "--task-threads" && !word.starts_with("--task-threads=")) {
-      others.push_back(arguments[i]);
-      continue;
-    }
-    own.emplace_back(word);
-    if (word == "--task-threads" && i + 1 < arguments.size()) own.push_back(arguments[++i]);
-  }
-  arguments = std::move(others);
   uint64_t number = threads;
   Flags flags;
   flags.Number("task-threads", number, {1, kTaskThreadsMax}, kTaskThreadsHelp);
+  std::vector<std::string> own;
+  std::vector<char*> others;
+  for (size_t i = 0; i < arguments.size();) {
+    size_t count = std::min(flags.CountArguments(arguments[i]), arguments.size() - i);
+    if (count == 0) others.push_back(arguments[i++]);
+    for (; count > 0; --count) own.emplace_back(arguments[i++]);
+  }
+  arguments = std::move(others);
   const absl::Status status = flags.Read(own);
   threads = number;
   return status;

@@ -180,12 +180,6 @@ Flags RunFlags(RunOptions& options) {
   return flags;
 }
 
-// Returns true if `flag` is valid without a value.
-bool IsSwitch(const std::string& flag) {
-  RunOptions unused;
-  return RunFlags(unused).Read({flag}).ok();
-}
-
 std::string TakeWord(std::deque<std::string>& words) {
   std::string word = std::move(words.front());
   words.pop_front();
@@ -212,6 +206,7 @@ absl::Status CheckRunOptions(const RunOptions& options) {
 
 absl::StatusOr<RunOptions> ReadRunOptions(const std::vector<std::string>& arguments) {
   RunOptions options;
+  const Flags flags = RunFlags(options);
   std::vector<std::string> own;  // The arguments before the program.
   std::deque<std::string> words(arguments.begin(), arguments.end());
   while (true) {
@@ -222,10 +217,10 @@ absl::StatusOr<RunOptions> ReadRunOptions(const std::vector<std::string>& argume
     options.help = AsksForHelp({flag});
     if (options.help) return options;
     own.push_back(flag);
-    const bool complete = flag.find('=') != flag.npos || IsSwitch(flag);
+    const bool complete = flag.find('=') != flag.npos || flags.CountArguments(flag) == 1;
     if (!complete && !words.empty()) own.push_back(TakeWord(words));
   }
-  if (absl::Status read = RunFlags(options).Read(own); !read.ok()) return read;
+  if (absl::Status read = flags.Read(own); !read.ok()) return read;
   if (!words.empty()) options.program = TakeWord(words);
   options.team.arguments.assign(words.begin(), words.end());
   if (absl::Status valid = CheckRunOptions(options); !valid.ok()) return valid;
