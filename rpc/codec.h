@@ -5,14 +5,15 @@
 //   void Write(const T& from, Struct::Builder out);
 //   void ReadInto(Struct::Reader in, T& to);
 //
-// ReadInto() throws if the message is wrong, so call it through one of the functions below that
-// return a status. Errors: InvalidArgument; Unimplemented for an unknown alternative of a union;
+// ReadInto() throws a private exception if the message is wrong, so call it through one of the
+// functions below. Errors: InvalidArgument; Unimplemented for an unknown alternative of a union;
 // and those of the schema's checks.
 #pragma once
 
 #include <cstddef>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -20,6 +21,7 @@
 #include "capnp/any.h"
 #include "capnp/message.h"
 #include "troupe/rpc/codec.capnp.h"
+#include "troupe/rpc/status.h"
 #include "troupe/rpc/wire.capnp.h"
 #include "troupe/runtime/ids.h"
 
@@ -57,6 +59,14 @@ absl::StatusOr<T> Read(const Reader& in) {
   T value;
   if (absl::Status s = Guard([&] { ReadInto(in, value); }); !s.ok()) return s;
   return value;
+}
+
+// Like Read(), for code that reports malformed messages by a kj::Exception.
+template <typename T, typename Reader>
+T ReadOrThrow(const Reader& in) {
+  absl::StatusOr<T> value = Read<T>(in);
+  if (!value.ok()) Throw(ToException(value.status()));
+  return *std::move(value);
 }
 
 template <typename Root, typename T>

@@ -1,5 +1,6 @@
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)  # Header-only.
 troupe_module(ops MODULES fetch metrics ROOMS . backup check config load spans status trace waits node
+  CODECS export.capnp load.capnp trace.capnp
   HEADERS balance.h ops.h tracing.h
   MODULE_HEADERS status/cluster_log.h status/cluster_watch.h status/findings.h
   PRIVATE_INCLUDES actors/activation/framework_methods.h actors/activation/long_turn.h

@@ -12,10 +12,13 @@ using Cxx = import "/capnp/c++.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 $Cxx.namespace("troupe::wire");
+using Codec = import "/troupe/rpc/codec.capnp";
+$Codec.include("troupe/ops/backup/backup_file.h");
+$Codec.include("troupe/rpc/limits.h");
 
-struct StoredName {  # Of an actor or a row.
+struct StoredName $Codec.type("ActorId") {  # Of an actor or a row.
   type @0 :UInt64;
-  key @1 :Data;
+  key @1 :Data $Codec.max("kFrameBytesMax");  # That of a row may be longer than that of an actor.
 }
 
 struct ExportRequest {
@@ -124,13 +127,14 @@ struct BackupManifest {
   restoration @8 :Data;  # Of its cluster, from format level 2 on. Says whether that is a copy.
   lacks @9 :Text;  # Empty if the backup is whole. Otherwise what it lacks, or may lack.
 
-  struct Shard {
-    shard @0 :UInt32;
-    lineage @1 :UInt64;
+  struct Shard $Codec.type("Manifest::Shard") {
+    shard @0 :UInt32 $Codec.byHand;
+    lineage @1 :UInt64 $Codec.byHand;
     crc32c @2 :UInt32;  # Of all its actors, also those that only the base has.
-    blocks @3 :List(Block);
+    blocks @3 :List(Block) $Codec.max("UINT32_MAX");  # Only the size of the manifest limits them.
   }
-  struct Block {  # Of sorted actors, and tombstones for those that only the base has.
+  struct Block $Codec.type("Manifest::Block") {
+    # Of sorted actors, and tombstones for those that only the base has.
     offset @0 :UInt64;
     bytes @1 :UInt32;
     crc32c @2 :UInt32;

@@ -8,10 +8,12 @@
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire");
+using Codec = import "/troupe/rpc/codec.capnp";
+$Codec.include("troupe/ops/load/load_balance.h");
 
 const kindLoad :UInt16 = 64;  # Header: LoadFrame.
 
-struct LoadFrame {
+struct LoadFrame $Codec.type("LoadMessage") {
   # All loads are thousandths of a worker's time.
   kind @0 :Kind;          # The receiver ignores a frame of a kind that it does not know.
   load @1 :UInt16;        # The load of the sending worker.

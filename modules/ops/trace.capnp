@@ -6,6 +6,10 @@
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire");
+using Codec = import "/troupe/rpc/codec.capnp";
+$Codec.include("troupe/actors/calls/limits.h");
+$Codec.include("troupe/ops/waits/waits.h");
+$Codec.textMax("kCallBytesMax");
 
 struct TraceRequest {
   after @0 :UInt64;  # The number of the last call that the asker has seen. 0: none.
@@ -22,10 +26,10 @@ struct WaitsRequest {
   }
 }
 
-struct WaitsAnswer {
-  entries @0 :List(Entry);  # What the action has met.
-  more @1 :UInt64;          # So many entries are left out.
-  struct Entry {
+struct WaitsAnswer $Codec.type("ClusterWaits") {
+  entries @0 :List(Entry) $Codec.max("kWaitsListedMax");  # What the action has met.
+  more @1 :UInt64;  # So many entries are left out.
+  struct Entry $Codec.type("ClusterWaits::Entry") {
     actor @0 :Text;
     oneWayCalls @1 :UInt64;   # Of one caller. 0: the entry is a lock.
     detail @2 :Text;

@@ -26,7 +26,7 @@
 #include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/register/register_codec.h"
-#include "troupe/ops/load/load_codec.h"
+#include "troupe/ops/load.codec.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/message_bytes.h"
@@ -189,10 +189,10 @@ void WriteStreams(Corpus& corpus) {
 void WriteLoads(Corpus& corpus) {
   using enum LoadMessage::Kind;
   const auto map = fuzz::ThreeNodes(fuzz::kLoadShards);
-  auto frame = [&](LoadMessage::Kind kind, WorkerShare load, ShardId shard) {
+  auto frame = [&](LoadMessage::Kind kind, uint16_t load, ShardId shard) {
     capnp::MallocMessageBuilder message;
-    EncodeLoad({kind, load, shard, map.shards[shard].epoch, 100},
-               message.initRoot<wire::LoadFrame>());
+    Write(LoadMessage{kind, load, shard, map.shards[shard].epoch, 100},
+          message.initRoot<wire::LoadFrame>());
     return Of(message);
   };
   corpus.Write("load", "move",

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/format_level.h"
-#include "troupe/ops/export.capnp.h"
+#include "troupe/ops/export.codec.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
@@ -45,13 +45,11 @@ Manifest DecodeManifest(std::string_view bytes) {
   out.info.restoration = *restoration;
   out.info.lacks = in.getLacks().cStr();
   for (const uint64_t offset : in.getBlobOffsets()) out.blobs.offsets.push_back(offset);
-  for (const auto type : in.getTypes()) ReadInto(type, out.info.types.emplace_back());
+  for (const auto type : in.getTypes())
+    out.info.types.push_back(codec::ReadOrThrow<HostedType>(type));
   for (const auto one : in.getShards()) {
     out.info.lineages[one.getShard()] = one.getLineage();
-    Manifest::Shard& shard = out.shards[one.getShard()];
-    shard.crc32c = one.getCrc32c();
-    for (const auto block : one.getBlocks())
-      shard.blocks.push_back({block.getOffset(), block.getBytes(), block.getCrc32c()});
+    out.shards[one.getShard()] = codec::ReadOrThrow<Manifest::Shard>(one);
   }
   return out;
 }
@@ -96,13 +94,7 @@ std::string Manifest::Encode() const {
     auto one = list[next++];
     one.setShard(id);
     one.setLineage(info.lineages.at(id));
-    one.setCrc32c(shard.crc32c);
-    auto blocks = one.initBlocks(static_cast<unsigned>(shard.blocks.size()));
-    for (unsigned i = 0; i < blocks.size(); ++i) {
-      blocks[i].setOffset(shard.blocks[i].offset);
-      blocks[i].setBytes(shard.blocks[i].bytes);
-      blocks[i].setCrc32c(shard.blocks[i].crc32c);
-    }
+    Write(shard, one);
   }
   std::string bytes = out.ToBytes();
   AppendFlat(

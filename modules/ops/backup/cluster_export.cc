@@ -9,6 +9,7 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/map/format_level.h"
+#include "troupe/ops/export.codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -300,7 +301,7 @@ Task<void> ClusterExport::Copy(ShardId shard, Epoch epoch) {
     auto asking = calls_->Export(shard, [&](auto request) {
       request.setCut(cut_);
       request.initPage().setEpoch(epoch);
-      WriteName(*first, request.getPage().initFirst());
+      Write(*first, request.getPage().initFirst());
     });
     const Payload answer = co_await asking;
     capnp::FlatArrayMessageReader reader(answer.words());
@@ -312,7 +313,7 @@ Task<void> ClusterExport::Copy(ShardId shard, Epoch epoch) {
       page = PageWithout(left_out_, *page);
     sink_.Take(shard, *page);
     first.reset();
-    if (in.hasNext()) first = ReadName(in.getNext());
+    if (in.hasNext()) first = codec::ReadOrThrow<ActorId>(in.getNext());
     if (!first) sink_.End(shard);
     progress_.shards_copied += !first;
     progress_.bytes += page->bytes().size();

@@ -13,6 +13,7 @@
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/ops/export.codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -423,7 +424,8 @@ Task<void> ClusterRestore::SendActors(ShardId shard) {
     const Payload answer = co_await sending;
     const MessageIn<wire::ImportAnswer> in(answer.bytes());
     for (const auto refusal : in->getRefused())
-      outcome_.refused.try_emplace(ReadName(refusal.getActor()), refusal.getWhy().cStr());
+      outcome_.refused.try_emplace(codec::ReadOrThrow<ActorId>(refusal.getActor()),
+                                   refusal.getWhy().cStr());
   }
 }
 

@@ -64,7 +64,7 @@ kj::Promise<std::vector<HostedType>> ShardCalls::ReadTypes(ShardId shard) {
   return Export(shard, [](auto request) { request.setReadTypes(); }).then([](Payload&& answer) {
     const MessageIn<wire::ExportAnswer> in(answer.bytes());
     std::vector<HostedType> out;
-    for (auto type : in->getTypes()) ReadInto(type, out.emplace_back());
+    for (auto type : in->getTypes()) out.push_back(codec::ReadOrThrow<HostedType>(type));
     return out;
   });
 }

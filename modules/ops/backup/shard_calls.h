@@ -48,10 +48,4 @@ class ShardCalls {
 kj::Promise<void> ForEachShard(std::vector<ShardId> shards, size_t at_once,
                                std::function<kj::Promise<void>(ShardId)> work);
 
-inline ActorId ReadName(wire::StoredName::Reader in) { return {in.getType(), TextOf(in.getKey())}; }
-inline void WriteName(const ActorId& actor, wire::StoredName::Builder out) {
-  out.setType(actor.type);
-  out.setKey(DataOf(actor.key));
-}
-
 }  // namespace troupe

@@ -10,6 +10,7 @@
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/ops/backup/shard_calls.h"
+#include "troupe/ops/export.codec.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
@@ -95,7 +96,7 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   }
   auto list = out.initRefused(static_cast<unsigned>(refused.size()));
   for (unsigned i = 0; const auto& [actor, why] : refused) {
-    WriteName(actor, list[i].initActor());
+    Write(actor, list[i].initActor());
     list[i++].setWhy(why.c_str());
   }
   return true;

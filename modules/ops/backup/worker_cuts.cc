@@ -8,6 +8,7 @@
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/backup/shard_import.h"
+#include "troupe/ops/export.codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -56,7 +57,7 @@ Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId en
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ExportAnswer>();
   out.setActors(DataOf(page));
-  if (end != IdRange().end) WriteName(end, out.initNext());
+  if (end != IdRange().end) Write(end, out.initNext());
   return Payload::Of(message);
 }
 
@@ -160,7 +161,7 @@ void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader reque
       shard.replica().epoch() != request.getPage().getEpoch()) {
     return call->Finish(CutIsGone(id));
   }
-  const ActorId first = ReadName(request.getPage().getFirst());
+  const ActorId first = codec::ReadOrThrow<ActorId>(request.getPage().getFirst());
   const auto& view = cut->second.shards.at(id).view;
   view->ForgetBefore(first);
   if (view->disk() == nullptr) {

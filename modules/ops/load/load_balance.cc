@@ -79,6 +79,15 @@ bool MoveIsHarmless(WorkerShare from, WorkerShare to, WorkerShare shard) {
   return to + shard <= std::max(from, LoadBalance::kRelaxed);
 }
 
+uint16_t LoadInMessage(WorkerShare load) {
+  return static_cast<uint16_t>(std::clamp<WorkerShare>(load, 0, UINT16_MAX));
+}
+
+// One shard cannot take more than one worker's time, whatever the sender says.
+WorkerShare ShardLoadIn(const LoadMessage& message) {
+  return std::min<WorkerShare>(message.shard_load, kWholeWorker);
+}
+
 }  // namespace
 
 bool LoadBalance::Leads(const ClusterState& map, ShardId shard) const {
@@ -99,7 +108,8 @@ bool LoadBalance::MayGive(absl::Time now, const ClusterState& map, ShardId shard
 
 LoadMessage LoadBalance::OfferOf(absl::Time now, const ClusterState& map, LoadMessage::Kind kind,
                                  ShardId shard) const {
-  return {kind, loads_.Total(now, map), shard, map.shards[shard].epoch, loads_.Of(shard)};
+  return {kind, LoadInMessage(loads_.Total(now, map)), shard, map.shards[shard].epoch,
+          LoadInMessage(loads_.Of(shard))};
 }
 
 // ---- Moves because of load
@@ -121,7 +131,7 @@ LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
   const auto may_give = [&](ShardId shard) { return MayGive(now, map, shard); };
   if (std::ranges::none_of(loads_.shards(), may_give)) return out;
   attempt_ = Attempt();
-  const LoadMessage question{LoadMessage::Kind::kQuestion, loads_.Total(now, map)};
+  const LoadMessage question{LoadMessage::Kind::kQuestion, LoadInMessage(loads_.Total(now, map))};
   for (ReplicaId node : others_) out.send.emplace_back(node, question);
   return out;
 }
@@ -173,22 +183,23 @@ void LoadBalance::OfferBest(absl::Time now, const ClusterState& map, LoadEffects
 LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, ReplicaId from,
                                  const LoadMessage& message) {
   using enum LoadMessage::Kind;
-  LoadMessage reply{kReport, loads_.Total(now, map) + loads_.rise()};
+  LoadMessage reply{kReport, LoadInMessage(loads_.Total(now, map) + loads_.rise())};
   if (message.kind == kQuestion || message.shard >= map.shards.size()) return reply;
   const ShardEntry& entry = map.shards[message.shard];
   if (entry.primary != from || entry.epoch != message.epoch) return reply;
   // Leave the offered shard out of this worker's load. If this worker has accepted the same offer
   // before, the shard would otherwise count twice.
   const WorkerShare here = loads_.TotalWithout(now, map, message.shard) + loads_.rise();
+  const WorkerShare shard_load = ShardLoadIn(message);
   const bool for_load = message.kind == kOfferForLoad;
   const bool accepts =
-      for_load ? MoveGains(message.load, here, message.shard_load) && IsCalm(map, from, map.version)
-               : MoveIsHarmless(message.load, here, message.shard_load);
+      for_load ? MoveGains(message.load, here, shard_load) && IsCalm(map, from, map.version)
+               : MoveIsHarmless(message.load, here, shard_load);
   if (!accepts) return reply;
-  loads_.Expect(now, message.shard, message.shard_load);
+  loads_.Expect(now, message.shard, shard_load);
   if (for_load) stays_until_[message.shard] = now + kStay;
-  return {for_load ? kAcceptForLoad : kAcceptForCount, here, message.shard, message.epoch,
-          message.shard_load};
+  return {for_load ? kAcceptForLoad : kAcceptForCount, LoadInMessage(here), message.shard,
+          message.epoch, LoadInMessage(shard_load)};
 }
 
 void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, ReplicaId from,
@@ -204,7 +215,7 @@ void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, ReplicaId 
   if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map, self_, measured_version_)) return;
   busy_periods_ = kBusyPeriods - kPeriodsBetweenMoves;
   stays_until_[shard] = now + kOfferAgain;
-  out.move_for_load = {shard, from, message.shard_load, loads_.Total(now, map), message.load};
+  out.move_for_load = {shard, from, ShardLoadIn(message), loads_.Total(now, map), message.load};
 }
 
 // ---- Moves that even out the numbers of primaries

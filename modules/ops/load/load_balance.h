@@ -37,10 +37,10 @@ struct LoadMessage {
     kAcceptForLoad,
     kAcceptForCount,
   } kind = Kind::kQuestion;
-  WorkerShare load = 0;
+  uint16_t load = 0;
   ShardId shard = 0;
   Epoch epoch = 0;
-  WorkerShare shard_load = 0;
+  uint16_t shard_load = 0;
 
   bool is_reply() const { return kind == Kind::kReport || kind >= Kind::kAcceptForLoad; }
 };

@@ -8,7 +8,7 @@
 #include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_extension.h"
 #include "troupe/ops/balance.h"
-#include "troupe/ops/load/load_codec.h"
+#include "troupe/ops/load.codec.h"
 #include "troupe/rpc/link_pool.h"
 
 namespace troupe {
@@ -20,7 +20,7 @@ std::string ShareInPercent(WorkerShare load) {
 
 void SendOn(Link& link, const LoadMessage& message) {
   capnp::MallocMessageBuilder header(/*firstSegmentWords=*/8);
-  EncodeLoad(message, header.initRoot<wire::LoadFrame>());
+  Write(message, header.initRoot<wire::LoadFrame>());
   link.stream().Send(wire::KIND_LOAD, header);
 }
 
@@ -56,8 +56,8 @@ class LoadTraffic final : public WorkerExtension {
 
 void LoadTraffic::OnFrame(Link& link, Frame& frame) {
   if (frame.kind() != wire::KIND_LOAD) return;
-  const auto message = DecodeLoad(frame.header<wire::LoadFrame>());
-  if (!message) return;
+  const auto message = codec::Read<LoadMessage>(frame.header<wire::LoadFrame>());
+  if (!message.ok()) return;  // A newer program may send kinds that this one does not know.
   const absl::Time now = self_.Now();
   meter_.ReportIfDue(now);  // The last measurement is old if no turn has run since then.
   const LoadEffects effects = balance_.OnMessage(now, *self_.map, link.peer().boot, *message);

@@ -5,8 +5,9 @@
 #include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
 #include "troupe/ops/backup/backup_file.h"
-#include "troupe/ops/backup/shard_calls.h"
-#include "troupe/ops/load/load_codec.h"
+#include "troupe/ops/export.codec.h"
+#include "troupe/ops/load.codec.h"
+#include "troupe/ops/trace.codec.h"
 #include "troupe/rpc/message_bytes.h"
 
 namespace troupe::formats_test {
@@ -15,26 +16,38 @@ std::string Hex(const std::string& bytes) { return absl::BytesToHexString(bytes)
 
 TEST(OpsFormats, OfALoadFrame) {
   MessageOut<wire::LoadFrame> out;
-  EncodeLoad({LoadMessage::Kind::kAcceptForCount, 1200, 77, 1234567, 300}, *out.operator->());
+  Write(LoadMessage{LoadMessage::Kind::kAcceptForCount, 1200, 77, 1234567, 300}, *out.operator->());
   EXPECT_EQ(Hex(out.ToBytes()),
             "000000000400000000000000030000000500b0044d00000087d61200000000002c01000000000000");
 
-  const auto read = DecodeLoad(*MessageIn<wire::LoadFrame>(out.ToBytes()));
-  ASSERT_TRUE(read);
+  const auto read = codec::Read<LoadMessage>(*MessageIn<wire::LoadFrame>(out.ToBytes()));
+  ASSERT_TRUE(read.ok());
   EXPECT_EQ(std::tie(read->kind, read->load, read->shard, read->epoch, read->shard_load),
             std::tuple(LoadMessage::Kind::kAcceptForCount, 1200, 77u, 1234567u, 300));
 
   out->setKind(static_cast<wire::LoadFrame::Kind>(6));
-  EXPECT_FALSE(DecodeLoad(*MessageIn<wire::LoadFrame>(out.ToBytes())));
+  EXPECT_FALSE(codec::Read<LoadMessage>(*MessageIn<wire::LoadFrame>(out.ToBytes())).ok());
 }
 
 TEST(OpsFormats, OfAStoredName) {
   MessageOut<wire::ExportAnswer> out;
-  WriteName({7, "k\xff"}, out->initNext());
+  Write(ActorId{7, "k\xff"}, out->initNext());
   EXPECT_EQ(Hex(out.ToBytes()),
             "000000000e0000000000000004000600000000000000000000000000000000000000000000000000"
             "0000000000000000000000000000000000000000000000000c000000010001000000000000000000"
             "00000000000000000000000000000000070000000000000001000000120000006bff000000000000");
+}
+
+TEST(OpsFormats, OfWaits) {
+  ClusterWaits waits;
+  waits.entries = {{"Till/a", 0, "is locked"}, {"Till/b", 3, "in its mailbox"}};
+  MessageOut<wire::WaitsAnswer> out;
+  Write(waits, *out.operator->());
+  EXPECT_EQ(Hex(out.ToBytes()),
+            "00000000100000000000000001000100000000000000000001000000370000000800000001000200"
+            "0000000000000000110000003a00000011000000520000000300000000000000110000003a000000"
+            "110000007a00000054696c6c2f6100006973206c6f636b65640000000000000054696c6c2f620000"
+            "696e20697473206d61696c626f780000");
 }
 
 TEST(OpsFormats, OfAManifest) {

@@ -2,36 +2,34 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/shard/local_shard.h"
 #include "troupe/ops/backup/shard_calls.h"
+#include "troupe/ops/trace.codec.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
 
-constexpr size_t kWaitsListedMax = 256;  // By one shard, so that the answer fits into a frame.
 constexpr absl::Duration kWaitsAnswerLimit = absl::Seconds(5);
 
 Payload EncodeWaits(const std::vector<ClusterWaits::Entry>& entries) {
+  ClusterWaits listed;
+  for (const auto& [actor, one_way_calls, detail] :
+       std::span(entries).first(std::min(entries.size(), kWaitsListedMax)))
+    listed.entries.push_back({actor, one_way_calls, Printable(detail)});
+  listed.more = entries.size() - listed.entries.size();
   capnp::MallocMessageBuilder message;
-  auto answer = message.initRoot<wire::WaitsAnswer>();
-  auto list = answer.initEntries(static_cast<unsigned>(std::min(entries.size(), kWaitsListedMax)));
-  for (unsigned i = 0; i < list.size(); ++i) {
-    list[i].setActor(entries[i].actor.c_str());
-    list[i].setOneWayCalls(entries[i].one_way_calls);
-    list[i].setDetail(Printable(entries[i].detail).c_str());
-  }
-  answer.setMore(entries.size() - list.size());
+  Write(listed, message.initRoot<wire::WaitsAnswer>());
   return Payload::Of(message);
 }
 
 void AddWaits(const Payload& answer, ClusterWaits& out) {
-  const MessageIn<wire::WaitsAnswer> in(answer.bytes());
-  for (const auto one : in->getEntries())
-    out.entries.push_back({one.getActor().cStr(), one.getOneWayCalls(), one.getDetail().cStr()});
-  out.more += in->getMore();
+  const auto in = codec::ReadOrThrow<ClusterWaits>(*MessageIn<wire::WaitsAnswer>(answer.bytes()));
+  out.entries.insert(out.entries.end(), in.entries.begin(), in.entries.end());
+  out.more += in.more;
 }
 
 }  // namespace

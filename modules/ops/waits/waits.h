@@ -4,6 +4,7 @@
 // Used on the event loop of the client, or of the shard.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -16,6 +17,9 @@
 namespace troupe {
 
 class LocalShard;
+
+// One shard lists at most so many entries, so that its answer fits into a frame.
+inline constexpr size_t kWaitsListedMax = 256;
 
 struct ClusterWaits {
   struct Entry {

@@ -251,7 +251,7 @@ TEST(LoadBalance, IgnoresMessagesThatMakeNoSense) {
   LoadBalance balance(1, 0, 1);
   Random random(1);
   for (int i = 0; i < 10000; ++i) {
-    const auto share = [&] { return static_cast<WorkerShare>(random.Below(65536)); };
+    const auto share = [&] { return static_cast<uint16_t>(random.Below(65536)); };
     const LoadMessage message{static_cast<LoadMessage::Kind>(random.Below(6)), share(),
                               static_cast<ShardId>(random.Below(9)), random.Below(3), share()};
     EXPECT_FALSE(balance.OnMessage(absl::UnixEpoch(), map, random.Below(6), message).move_for_load);

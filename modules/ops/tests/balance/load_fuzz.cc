@@ -2,7 +2,7 @@
 #include "capnp/serialize.h"
 #include "fuzz.h"
 #include "three_nodes.h"
-#include "troupe/ops/load/load_codec.h"
+#include "troupe/ops/load.codec.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {
@@ -57,14 +57,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto words =
       CopyWords(std::string_view(reinterpret_cast<const char*>(data), size - size % 8));
   for (const capnp::word* next = words.begin(); next != words.end();) {
-    std::optional<LoadMessage> message;
+    absl::StatusOr<LoadMessage> message;
     const auto decode = [&] {
       capnp::FlatArrayMessageReader reader(kj::arrayPtr(next, words.end()));
-      message = DecodeLoad(reader.getRoot<wire::LoadFrame>());
+      message = codec::Read<LoadMessage>(reader.getRoot<wire::LoadFrame>());
       next = reader.getEnd();
     };
     if (kj::runCatchingExceptions(decode) != nullptr) break;
-    if (message) worker.OnMessage(*message);
+    if (message.ok()) worker.OnMessage(*message);
   }
   return 0;
 }
