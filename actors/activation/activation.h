@@ -44,7 +44,6 @@
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/failures.h"
 #include "troupe/actors/activation/kept_state.h"
-#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/pending_replay.h"
 #include "troupe/actors/activation/read_turns.h"
@@ -53,6 +52,7 @@
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/activation/turn_context.h"
 #include "troupe/actors/activation/turn_memory.h"
+#include "troupe/actors/calls/long_turn.h"
 #include "troupe/runtime/destroy_later.h"
 
 namespace troupe {

@@ -20,6 +20,7 @@
 #include "troupe/actors/names/actor_view.h"
 #include "troupe/actors/replication/actor_source.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/cold_actors.h"
 #include "troupe/actors/replication/disk_write.h"
 #include "troupe/actors/replication/held_answers.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -49,13 +50,6 @@ struct NextBatch {
   std::map<ActorId, ActorChange> staged;
   size_t bytes = 0;     // The estimated size of the batch.
   uint64_t number = 1;  // The number of the newest batch that has an actor, which may be this one.
-};
-
-// An actor whose rows the shard has given up loading (docs/protocol.md P3.29).
-struct UnloadedActor {
-  size_t read_bytes = 0;  // It needs more memory than this.
-  // The ids of all its rows. They are listed only when an erasure has arrived.
-  std::optional<std::vector<uint64_t>> rows = std::nullopt;
 };
 
 class ActivationShard {

@@ -9,8 +9,8 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/function.h"
-#include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/turn_slice.h"
 #include "troupe/actors/provided.h"
 #include "troupe/runtime/host.h"
 

@@ -17,10 +17,10 @@
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/cycle_finder.h"
 #include "troupe/actors/activation/kept_state.h"
-#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/pending_replay.h"
 #include "troupe/actors/activation/read_turns.h"
+#include "troupe/actors/calls/long_turn.h"
 
 namespace troupe {
 

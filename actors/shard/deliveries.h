@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "troupe/actors/activation/activation_worker.h"
-#include "troupe/actors/activation/long_turn.h"
+#include "troupe/actors/calls/long_turn.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/channels/held_letter.h"
 

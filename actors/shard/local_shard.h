@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "troupe/actors/activation/activation.h"
-#include "troupe/actors/activation/long_turn.h"
+#include "troupe/actors/calls/long_turn.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/shard/activations.h"

@@ -9,10 +9,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "kj/async.h"
+#include "troupe/actors/replication/cold_actors.h"
 #include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/shard/activations.h"
-#include "troupe/actors/shard/cold_actors.h"
 
 namespace troupe {
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "troupe/actors/shard/cold_actors.h"
+#include "troupe/actors/replication/cold_actors.h"
 #include "troupe/actors/state/due_heap.h"
 
 namespace troupe {

@@ -13,10 +13,10 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "kj/refcount.h"
-#include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/method_context.h"
+#include "troupe/actors/calls/turn_slice.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {

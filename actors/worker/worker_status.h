@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/call_times.h"
+#include "troupe/actors/calls/long_turn.h"
 #include "troupe/actors/replication/slowness.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/actors/shard/tally.h"

@@ -3,7 +3,7 @@ troupe_module(ops MODULES fetch metrics ROOMS . backup check config load spans s
   CODECS export.capnp load.capnp trace.capnp
   HEADERS balance.h ops.h tracing.h
   MODULE_HEADERS status/cluster_log.h status/cluster_watch.h status/findings.h
-  PRIVATE_INCLUDES actors/activation/framework_methods.h actors/activation/long_turn.h
+  PRIVATE_INCLUDES actors/activation/framework_methods.h actors/calls/long_turn.h
     actors/activation/quarantine.h actors/activation/savepoint.h actors/activation/too_new.h
     actors/calls/call.h actors/calls/call_times.h actors/channels/channel_log.h
     actors/channels/journals.h actors/channels/letter.h actors/channels/notes.h

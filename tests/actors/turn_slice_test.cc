@@ -1,5 +1,5 @@
 // Tests of TurnSlice: in which order, and how often, it wakes the actors that wait for a slice.
-#include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/calls/turn_slice.h"
 
 #include <algorithm>
 #include <numeric>

@@ -1,5 +1,5 @@
 // Tests of workers that get more calls than they can run (docs/channels.md C20).
-#include "troupe/actors/activation/overload.h"
+#include "troupe/actors/calls/overload.h"
 #include "neighbor_fixture.h"
 #include "seeds.h"
 

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/shard_index.h"
 #include "troupe/actors/replication/shard_records.h"
-#include "troupe/actors/shard/shard_index.h"
 #include "troupe/membership/map/placement.h"
 
 namespace troupe::sim {

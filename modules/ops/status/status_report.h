@@ -12,8 +12,8 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
-#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/call_times.h"
+#include "troupe/actors/calls/long_turn.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/actors/shard/tally.h"

@@ -2,7 +2,7 @@
 // their callers get.
 #include "cluster_fixture.h"
 #include "nursery.h"
-#include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/calls/turn_slice.h"
 
 namespace troupe {
 namespace {

@@ -1,4 +1,4 @@
-#include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/calls/turn_slice.h"
 
 #include <algorithm>
 

@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
-#include "troupe/actors/activation/overload.h"
+#include "troupe/actors/calls/overload.h"
 #include "troupe/runtime/deferred.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/recycled.h"

@@ -1,4 +1,4 @@
-#include "troupe/actors/shard/shard_index.h"
+#include "troupe/actors/replication/shard_index.h"
 
 #include <algorithm>
 

@@ -18,13 +18,19 @@
 #include <vector>
 
 #include "kj/function.h"
-#include "troupe/actors/activation/activation_shard.h"
 #include "troupe/actors/replication/replica_disk.h"
-#include "troupe/actors/shard/shard_index.h"
+#include "troupe/actors/replication/shard_index.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/runtime/clock.h"
 
 namespace troupe {
+
+// An actor whose rows the shard has given up loading (docs/protocol.md P3.29).
+struct UnloadedActor {
+  size_t read_bytes = 0;  // It needs more memory than this.
+  // The ids of all its rows. They are listed only when an erasure has arrived.
+  std::optional<std::vector<uint64_t>> rows = std::nullopt;
+};
 
 class ColdActors {
  public:

@@ -1,4 +1,4 @@
-#include "troupe/actors/shard/cold_actors.h"
+#include "troupe/actors/replication/cold_actors.h"
 #include "troupe/runtime/backoff.h"
 
 #include <kj/debug.h>
