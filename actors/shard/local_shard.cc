@@ -70,8 +70,7 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Owner& owner, Shard
       waker_(*this, *this, activations_, storage_, owner.disk(), owner.open_wakes()) {}
 
 LocalShard::~LocalShard() noexcept {
-  if (channels_ != nullptr) channels_->Stop();
-  storage_.cold().Clear();
+  if (runs_actors_) OnServing(ServingChange::kStop);
 }
 
 ShardChannels& LocalShard::MakeChannels() {
