@@ -25,7 +25,7 @@
 
 namespace troupe {
 
-class ActivationShard;
+class ModuleShard;
 class FrameworkMethods;
 class Host;
 class InboundCall;
@@ -82,7 +82,7 @@ class Module {
   virtual const TextProtocol* protocol() const { return nullptr; }
   virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }
   // Called when this node begins to serve a shard. Returns the module's part of it, or null.
-  virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
+  virtual std::shared_ptr<ShardPart> StartShard(ModuleShard&) const { return nullptr; }
   // True if the index of a durable shard must list the actors that have rows of this module.
   virtual bool lists_actors() const { return false; }
   // Names the bits of DeepPart::labels(), by which queries find actors without reading their rows.

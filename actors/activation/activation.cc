@@ -12,6 +12,7 @@
 #include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/membership/map/restoration.h"
@@ -105,12 +106,12 @@ const char* PlaceOf(TurnKind kind) {
 
 }  // namespace
 
-Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& type)
-    : self_{host, shard, std::move(id), type, *this, caller_, tasks_},
+Activation::Activation(ActivationShard& shard, ActorId id, const ActorType& type)
+    : self_{shard.host, shard, std::move(id), type, *this, caller_, tasks_},
       kept_(self_),
       calls_(self_, kept_),
       origins_(self_, kept_),
-      timers_(host.timer(), *this),
+      timers_(shard.host.timer(), *this),
       context_(self_, kept_, origins_, timers_),
       object_(self_, kept_),
       failures_(self_),
@@ -175,7 +176,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 
   // ---- Calls that begin no new turn
   if (replay_.pending() && replay_.Adopt(call)) return true;
-  if (self_.shard.cluster_is_held) [[unlikely]] {
+  if (self_.shard.phase().held) [[unlikely]] {
     if (auto why = WhyRefusedInHold(self_, kept_, *call)) return refuse(*std::move(why));
   }
   if (self_.unfit() && !ErasesUnfitActor(kept_, *call))
@@ -213,7 +214,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
   if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
 
-  if (!self_.shard.moving() && IsFreeFor(now, self_.IsRead(*call)) &&
+  if (!self_.shard.phase().moving && IsFreeFor(now, self_.IsRead(*call)) &&
       !self_.worker.slice().over(now)) {
     RunAtOnce(now, kj::mv(call));
   } else {
@@ -322,7 +323,7 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
 }
 
 bool Activation::WouldReadAtOnce(absl::Time now) const {
-  return !self_.shard.moving() && IsFreeFor(now, /*read_only=*/true) &&
+  return !self_.shard.phase().moving && IsFreeFor(now, /*read_only=*/true) &&
          !self_.worker.slice().would_be_over(now);
 }
 
@@ -331,7 +332,7 @@ bool Activation::WouldReadAtOnce(absl::Time now) const {
 inline void Activation::RunAtOnce(absl::Time now, kj::Own<InboundCall> call) {
   self_.active_at = now;
   self_.worker.slice().OnTurn();
-  self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
+  self_.worker.OnTurn(self_.shard.id(), self_.id);
   {
     pace_ = Pace::kBusy;
     KJ_DEFER(pace_ = Pace::kFree);
@@ -368,14 +369,14 @@ bool Activation::RunTurns() {
     if (self_.stopped || !HasWork()) break;
     // An urgent call, such as the end of a transaction, does not wait for a slice. It runs no
     // method, and other calls wait for it.
-    const bool is_held = self_.shard.cluster_is_held;
+    const bool is_held = self_.shard.phase().held;
     if (parts_ != nullptr && parts_->has_urgent() && !TooDeep() && !is_held) {
       parts_->RunUrgent();
       continue;
     }
     if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
     if (turns == 0) first_turn = self_.worker.slice().asked();
-    self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
+    self_.worker.OnTurn(self_.shard.id(), self_.id);
     if (kept_.reads > 0 && !object_.ready()) return false;
     if (Quarantined() || WaitsForTrial()) return false;
     if (const auto until = copy_pacer_.WaitUntil(self_, kept_, object_, mailbox_.FirstCall())) {
@@ -405,7 +406,7 @@ bool Activation::RunTurns() {
 }
 
 bool Activation::HasWork() const {
-  if (self_.shard.cluster_is_held) return NextEntry().has_value() && !retirement_.deactivated();
+  if (self_.shard.phase().held) return NextEntry().has_value() && !retirement_.deactivated();
   if (parts_ != nullptr && parts_->has_urgent()) return true;
   if (replay_.pending()) return !self_.unfit();
   if (tentative()) return NextEntry().has_value();
@@ -420,8 +421,8 @@ bool Activation::HasWork() const {
 // Returns the index of the mailbox entry that may run next, if any. While the actor has a
 // savepoint, only calls with its claim may run.
 std::optional<size_t> Activation::NextEntry() const {
-  if (self_.shard.cluster_is_held) {  // Reads overtake timers, wakes and replays, which all wait.
-    if (tentative() || self_.shard.moving()) return std::nullopt;
+  if (self_.shard.phase().held) {  // Reads overtake timers, wakes and replays, which all wait.
+    if (tentative() || self_.shard.phase().moving) return std::nullopt;
     return mailbox_.Find([this](const InboundCall& call) { return self_.IsRead(call); });
   }
   if (tentative()) {
@@ -429,7 +430,7 @@ std::optional<size_t> Activation::NextEntry() const {
     return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
   }
   if (mailbox_.empty()) return std::nullopt;
-  if (!self_.shard.moving()) return 0;
+  if (!self_.shard.phase().moving) return 0;
   // The shard is moving to another node, so queued calls normally wait. But if a running method may
   // be waiting for one of them, run the first queued call that comes from an actor. It overtakes
   // only calls from clients, so each caller's calls stay in order (P6.9).
@@ -438,7 +439,7 @@ std::optional<size_t> Activation::NextEntry() const {
 
 // Lets the actor's parts do the work that must not happen within a turn.
 void Activation::BetweenTurns() {
-  if (parts_ == nullptr || self_.stopped || self_.shard.cluster_is_held) return;
+  if (parts_ == nullptr || self_.stopped || self_.shard.phase().held) return;
   const bool was_tentative = tentative();
   parts_->BetweenTurns();
   if (was_tentative && !tentative()) return BetweenTurns();  // Work waited for the savepoint.
@@ -908,7 +909,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
       const bool is_taken = part != 0 && parts_->OnTurnFailed(part, why, next);
       if (is_taken && parts_->FindDeep(part) != nullptr) break;  // It has told those who wait.
       if (has_effects && !dropped) {
-        self_.shard.KeepDeadLetter(
+        self_.KeepDeadLetter(
             {.what = absl::StrCat(self_.NameOfPartTurn(part), " of ", self_.Name()),
              .error = Words(why),
              .effects = journal->DescribeEffects(),
@@ -1033,7 +1034,7 @@ Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) 
   }
   // The error of a turn that has failed is reported with all its effects.
   if (failure == nullptr) {
-    for (DeadLetter& dead : loose_ends) self_.shard.KeepDeadLetter(std::move(dead));
+    for (DeadLetter& dead : loose_ends) self_.KeepDeadLetter(std::move(dead));
   }
   if (was_run) kept_.ForgetBegunTurn();
   // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
@@ -1052,7 +1053,8 @@ inline kj::Maybe<kj::Exception> Activation::KeepChanges() {
                         [this](int64_t growth_bytes) { CheckGrowth(self_, kept_, growth_bytes); });
   }
   // Only an erasure from outside takes the dead letters, which the actor's code cannot see.
-  if (turn_->kind == TurnKind::kErase) self_.shard.EraseDeadLetters(self_.id);
+  if (turn_->kind == TurnKind::kErase && self_.shard.HasDeadLetters(self_.id))
+    self_.shard.channels().EraseDeadLetters(self_.id);
   auto failure = kj::runCatchingExceptions([this] { kept_.Erase(); });
   DropObject();
   if (failure != nullptr) return failure;
@@ -1110,10 +1112,10 @@ absl::Time Activation::Look(absl::Time now) {
     deadline = monitor_.AnswerLateClients(now);
     parts_ != nullptr && parts_->erases_now() ? EndTurnsForErasure(now) : EndOverdueTurns(now);
   }
-  if (holder() != nullptr && !self_.shard.cluster_is_held) holder()->Look(now);
+  if (holder() != nullptr && !self_.shard.phase().held) holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
   // turn may have begun since the last check, so check the mailbox again.
-  if (!mailbox_.empty() && self_.shard.moving()) RunReady();
+  if (!mailbox_.empty() && self_.shard.phase().moving) RunReady();
   if (self_.stopped) return absl::InfiniteFuture();
   if (replay_.pending()) replay_.Look(now);
   monitor_.Look(now, mailbox_);
@@ -1206,7 +1208,7 @@ bool Activation::busy() const {
   // A method whose results are held back can only go on at the next primary (P6.8).
   if (holds_results_ || MayBeLeftToReplay()) return false;
   const bool only_tentative = tentative() && turn_ == nullptr;
-  const bool only_queued = self_.shard.moving() && !running() && !parts_wait();
+  const bool only_queued = self_.shard.phase().moving && !running() && !parts_wait();
   return (!idle() && !only_tentative && !only_queued) || retirement_.for_move();
 }
 

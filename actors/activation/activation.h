@@ -78,9 +78,7 @@ class Activation final : private ActorTurns,
                          private TurnSlice::Waiter,
                          private kj::TaskSet::ErrorHandler {
  public:
-  using Shard = ActivationShard;
-
-  Activation(Host& host, Shard& shard, ActorId id, const ActorType& type);
+  Activation(ActivationShard& shard, ActorId id, const ActorType& type);
   ~Activation() noexcept(false);
   KJ_DISALLOW_COPY(Activation);
 
@@ -111,7 +109,7 @@ class Activation final : private ActorTurns,
   // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
   void Wake();                      // Called when the wake time of the actor may have come.
-  void Nudge() { RunReadySoon(); }  // See ActivationShard::Nudge().
+  void Nudge() { RunReadySoon(); }  // See ModuleShard::Nudge().
   void OnQuarantine();  // Called when the actor's bugs in the cluster map have changed (P8.4).
 
   // Each call carries a chain of the turns that wait for its answer. Returns true if the turn of

@@ -14,17 +14,13 @@
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/calls/call_times.h"
-#include "troupe/actors/calls/turn_slice.h"
-#include "troupe/actors/channels/congestion.h"
+#include "troupe/actors/channels/channel_worker.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/membership/map/cluster_state.h"
-#include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
-class Registry;
-class Router;
 class UnknownFields;
 struct ActorType;
 
@@ -93,7 +89,7 @@ class OutdatedTypes {
   std::vector<uint64_t> types_;
 };
 
-class ActivationWorker {
+class ActivationWorker : public ChannelWorker {
  public:
   // The objects that each turn needs. They are held here so that it takes no virtual call.
   struct Parts {
@@ -104,33 +100,32 @@ class ActivationWorker {
     Congestion& congestion;
     const SharedMap& map;
   };
-  explicit ActivationWorker(Parts parts) : parts_(parts) {}
-  TurnSlice& slice() { return parts_.slice; }
-  const Quarantine& quarantine() const { return parts_.quarantine; }
-  Suspects& suspects() { return parts_.suspects; }
-  WorkerMemory& memory() { return parts_.memory; }
-  Congestion& congestion() { return parts_.congestion; }
-  const ClusterState& map() const { return *parts_.map; }  // There must be a cluster map.
+  explicit ActivationWorker(Parts parts)
+      : ChannelWorker(parts.slice, parts.memory, parts.congestion, parts.map),
+        quarantine_(parts.quarantine),
+        suspects_(parts.suspects) {}
+  const Quarantine& quarantine() const { return quarantine_; }
+  Suspects& suspects() { return suspects_; }
+  // Returns true if the call is for a $readOnly method of a type that this node hosts.
+  bool IsReadOnly(const CallHeader& call) const;
+  std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
+                         uint16_t method_id) const final;
 
   WaitingRuns waiting_runs;
   UnknownFieldsCache unknown_fields;
   OutdatedTypes outdated_types;
 
-  virtual const Registry& registry() const = 0;
-  virtual Router& router() = 0;
   virtual void OnTurn(ShardId shard, const ActorId& actor) = 0;  // A turn begins.
-  virtual LogThrottle& retry_warnings() = 0;      // For the warnings about retried one-way calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
-  // Returns the cluster's time (runtime/cluster_clock.h), which decides when actors wake.
-  virtual absl::Time WallNow() const = 0;
-  virtual std::string NameOf(const ActorId& actor) const = 0;  // For error messages.
-  virtual const std::string& node() const = 0;                 // The name of this node, for errors.
+  // Returns true if an operator is watching the calls of the actor. None may be a direct call then.
+  virtual bool Traces(const ActorId& actor) const = 0;
 
  protected:
   ~ActivationWorker() = default;
 
  private:
-  const Parts parts_;
+  const Quarantine& quarantine_;
+  Suspects& suspects_;
 };
 
 }  // namespace troupe

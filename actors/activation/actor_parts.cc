@@ -53,7 +53,7 @@ ActorParts::~ActorParts() {
 
 void ActorParts::Load() {
   const auto load = [this] {
-    if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id)) {
+    if (const UnloadedActor* unloaded = self.shard.cold.FindUnloaded(self.id)) {
       Throw(Failed(absl::StrCat(
           "it needs more than the ", unloaded->read_bytes >> 20, " MiB of memory that node ",
           self.worker.node(), " has free for it: give the nodes more memory, or erase the actor")));
@@ -86,14 +86,15 @@ void ActorParts::SetUnfit(const kj::Exception& why) {
 }
 
 void ActorParts::DeleteStoredRows() {
-  if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id)) {
+  if (const UnloadedActor* unloaded = self.shard.cold.FindUnloaded(self.id)) {
     for (const uint64_t id : unloaded->rows.value()) kept.Rows().DeleteUnread(id);
     return;
   }
-  self.shard.store().Scan(IdRange::RowsOf(self.id), [&](const ActorId& id, const StoredActor&) {
-    kept.Rows().Set(RowId::Decode(id)->id, nullptr);
-    return true;
-  });
+  self.shard.commits.store().Scan(IdRange::RowsOf(self.id),
+                                  [&](const ActorId& id, const StoredActor&) {
+                                    kept.Rows().Set(RowId::Decode(id)->id, nullptr);
+                                    return true;
+                                  });
 }
 
 ActorPart::Names ActorParts::NamesOf(TableId table) const {
@@ -160,10 +161,10 @@ kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
   ForgetColdRows();
   auto fetched = kj::newPromiseAndFulfiller<Row>();
   const uint64_t id = IdOfRow(table, number);
-  self.shard.Read({{IdRange::Only(RowId{self.id, id}.Encode())}},
-                  [this, id, turn = kj::mv(fetched.fulfiller)](const ActorId&) mutable {
-                    if (turn->isWaiting()) turn->fulfill(kept.Rows().Keep(id));
-                  });
+  self.shard.cold.Read({{IdRange::Only(RowId{self.id, id}.Encode())}},
+                       [this, id, turn = kj::mv(fetched.fulfiller)](const ActorId&) mutable {
+                         if (turn->isWaiting()) turn->fulfill(kept.Rows().Keep(id));
+                       });
   return kj::mv(fetched.promise);
 }
 
@@ -207,7 +208,8 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
   // The shard lists the rows before it delivers an erasure. One that came another way must not run.
-  if (const UnloadedActor* unloaded = self.shard.FindUnloaded(self.id); unloaded && !unloaded->rows)
+  if (const UnloadedActor* unloaded = self.shard.cold.FindUnloaded(self.id);
+      unloaded && !unloaded->rows)
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", unfit_)));
   const bool urgent = HasFlag(header, kUrgent);
   // An urgent call about a claim that the actor does not have need not wait for the running turn.
@@ -428,7 +430,7 @@ void ActorParts::Commit() {
   // Calls for parts are checked for room when they arrive, so only Wake() needs a check here.
   if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
     self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
-    std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
+    std::string why = self.shard.space.WhyNoMemory(MemoryLevel::kFull);
     if (why.empty()) why = row_limits.WhyNoGrowth(*this, RowLimits::kForAllTurns);
     if (!why.empty()) Throw(Overloaded(why, ErrorCode::kMemoryFull));
   }

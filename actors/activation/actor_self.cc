@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/fail.h"
 
@@ -41,6 +42,10 @@ std::string ActorSelf::Describe(const InboundCall& call) const {
     return absl::StrCat(InfoOf(call).name, " on ", Name());
   return absl::StrCat(worker.registry().framework_methods().NameOf(header.method_id), " on ",
                       Name());
+}
+
+void ActorSelf::KeepDeadLetter(DeadLetter dead) const {
+  shard.channels().KeepDeadLetter(std::move(dead));
 }
 
 void ActorSelf::OnBug(kj::Exception&& exception) const {

@@ -15,6 +15,7 @@
 #include "troupe/actors/activation/supervisor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
+#include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/channels/journal.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/rows.h"
@@ -48,7 +49,7 @@ struct ActorSelf {
   ActorTurns& turns;
   Router::Caller& caller;
   kj::TaskSet& tasks;  // Destroyed before the activation's other members, which its tasks use.
-  ActivationWorker& worker = shard.worker();
+  ActivationWorker& worker = shard.worker;
   CallTimes& times = worker.TimesOf(type.id);
   const UserCode code = CodeOfActor(host, type, id.key);
   const uint64_t key_hash = code.owner().hash;  // A hash of the actor's type and key.
@@ -101,6 +102,7 @@ struct ActorSelf {
               }
             }};
   }
+  void KeepDeadLetter(DeadLetter dead) const;  // The shard sets its id and its time.
   // Logs an unexpected error in the framework itself.
   void OnBug(kj::Exception&& exception) const;
 };

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -66,13 +67,13 @@ void CallAnswers::ReportHalfDone(const InboundCall& call, const kj::Exception& w
   const bool is_of_troupe =
       why.getType() != kj::Exception::Type::FAILED || ErrorCodeOf(why) != ErrorCode::kNone;
   if (call.answered() || was_replay || is_of_troupe) {
-    return self_.shard.KeepDeadLetter({.what = self_.Describe(call),
-                                       .error = Words(why),
-                                       .effects = journal.DescribeEffects(),
-                                       .actor = self_.id,
-                                       .interface_id = call.header().interface_id,
-                                       .method_id = call.header().method_id,
-                                       .params = call.params()});
+    return self_.KeepDeadLetter({.what = self_.Describe(call),
+                                 .error = Words(why),
+                                 .effects = journal.DescribeEffects(),
+                                 .actor = self_.id,
+                                 .interface_id = call.header().interface_id,
+                                 .method_id = call.header().method_id,
+                                 .params = call.params()});
   }
   if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
     self_.host.log().Warning("a method has thrown after an effect, which stays",
@@ -93,7 +94,7 @@ void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Retry
   if (header.local_epoch != 0) {  // Nobody retries a local call.
     if (!kept_.open()) return call->Finish(std::move(outcome));
   } else if (retry == Retry::kGetsThisAnswer) {
-    self_.shard.StoreOutcome(header, outcome, self_.type.options.idempotency_ttl);
+    self_.shard.channels().StoreOutcome(header, outcome, self_.type.options.idempotency_ttl);
   }
   kept_.MarkDirty();  // The answer waits for the batch that stores it.
   FinishWhenSafe(kj::mv(call), std::move(outcome));
@@ -101,11 +102,7 @@ void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Retry
 
 void CallAnswers::FinishWhenSafe(kj::Own<InboundCall> call, CallOutcome outcome,
                                  ReadTicket ticket) {
-  const SafePoint needed = kept_.Needed(ticket);
-  if (self_.shard.IsSafe(needed)) return call->Finish(std::move(outcome));
-  self_.shard.Hold(needed, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
-    if (ok) call->Finish(std::move(outcome));
-  });
+  self_.shard.commits.Answer(kj::mv(call), std::move(outcome), kept_.Needed(ticket));
 }
 
 }  // namespace troupe

@@ -13,6 +13,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -47,10 +48,10 @@ EffectKey KeyOfEffects(const ActorSelf& self, const KeptState& kept) {
   const auto* const by = std::get_if<ActorCall>(&id);
   if (by != nullptr ? !by->key : !HasKey(id)) return {};
   const ClusterState& map = self.worker.map();
-  if (map.IsDurable(self.shard.shard_id())) return {};
+  if (map.IsDurable(self.shard.id())) return {};
   if (by != nullptr) return by->key;
   if (!map.IsOnDisk() || map.format_level < kLevelOfLosses) return {};
-  return {self.shard.lineage(), self.type.options.idempotency_ttl};
+  return {self.shard.commits.lineage(), self.type.options.idempotency_ttl};
 }
 
 struct OffloadedJob {
@@ -99,7 +100,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const SendOptions& options) override {
-    Activation* const callee = calls_ == nullptr ? nullptr : calls_->self_.shard.FindActive(target);
+    Activation* const callee = calls_ == nullptr ? nullptr : calls_->self_.shard.FindCallee(target);
     StartedCall call;
     if (callee == nullptr ||
         !calls_->CallDirectly({*callee, interface_id, method_id, params, options}, call))
@@ -283,7 +284,8 @@ kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
 
 Journal& CallOrigins::BeginJournal() {
   TurnFrame& frame = kept_.Frame();
-  Journal& journal = *(kept_.turn->journal = self_.shard.journals().Begin(self_.id, frame.inbound));
+  Journal& journal =
+      *(kept_.turn->journal = self_.shard.channels().journals().Begin(self_.id, frame.inbound));
   journal.Attach(self_.turns);
   if (const auto early = kept_.turn->early_now) journal.Now([early] { return *early; });
   for (; !frame.early_reads.empty(); frame.early_reads.pop_front()) {
@@ -367,8 +369,8 @@ void CallOrigins::TryLocal(CallHeader& header) {
   if (header.interface_id == kActivationInterface || header.calls_back() ||
       !self_.shard.Has(header.actor))
     return;
-  header.local_epoch = self_.shard.epoch();
-  header.local_shard = self_.shard.shard_id();
+  header.local_epoch = self_.shard.commits.epoch();
+  header.local_shard = self_.shard.id();
   kept_.has_local_calls = true;
 }
 
@@ -401,7 +403,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
   }
   if (kept_.turn->tentative) return RejectedCall(self_.parts->holder()->ForbidCall(target));
   if (ChangesFromBody(target, options) &&
-      !self_.shard.IsReadOnly({target, interface_id, method_id}))
+      !self_.worker.IsReadOnly({target, interface_id, method_id}))
     return RejectedCall(OrdinaryCallInBody());
   if (options.id) {
     return RejectedCall(Failed(absl::StrCat("actor ", self_.Name(),
@@ -420,7 +422,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
     return CallOutsideOfShards(std::move(key), std::move(header), std::move(params), options);
   // If neither the ref nor this node knows that the method only reads, the call counts as an effect
   // until its answer says otherwise.
-  const bool is_read = options.is_read || self_.shard.IsReadOnly(header);
+  const bool is_read = options.is_read || self_.worker.IsReadOnly(header);
   if (is_read && !JournalOfRun().HasLettersFor(target))
     return ReadInRun(std::move(key), std::move(header), std::move(params), options);
   return CallByLetter(std::move(key), std::move(header), std::move(params), options, !is_read);
@@ -433,7 +435,7 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
   if (!is_effect) std::get<ActorCall>(header.id).key = {};
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
-  kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
+  kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.id();
   // A doubtful call keeps its deadline. Otherwise an untrusted caller could make the actor wait for
   // ever, by passing it a ref to a type that nobody hosts.
   const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
@@ -500,8 +502,8 @@ kj::Promise<Payload> CallOrigins::Route(CallHeader header, Payload params, absl:
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
                                                   absl::Time deadline) {
   header.by_actor = true;
-  if (header.local_epoch == 0 &&
-      (of_turns_->holds_calls() || header.calls_back() || !self_.shard.IsSafe(kept_.Needed())))
+  if (header.local_epoch == 0 && (of_turns_->holds_calls() || header.calls_back() ||
+                                  !self_.shard.commits.IsSafe(kept_.Needed())))
     return of_turns_->Send(std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }
@@ -641,7 +643,7 @@ inline bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
     const Nearby& nearby, kj::Own<InboundCall> call, InboundCall::Keeper keep) {
   CallHeader& header = call->ChangeHeader();
   header.chain.back().has_effects |= kept_.has_effects();
-  header.local_epoch = self_.shard.epoch();
+  header.local_epoch = self_.shard.commits.epoch();
   call->method = nearby.method;
   call->Measure(nearby.callee.times(), nearby.now);
   const auto deliver = [&](kj::Own<InboundCall> call) { nearby.callee.Deliver(nearby.now, call); };
@@ -709,7 +711,7 @@ inline void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
                               .deadline = call.deadline,
                               .has_own_deadline = call.options.deadline.has_value(),
                               .has_begun = true});
-    return self_.shard.OpenNewestAsk(change);
+    return self_.shard.channels().deliveries().OpenNewest(change);
   };
   if (auto results = Deliver(call, kj::heap<InboundCall>(header, call.params, call.deadline), keep))
     out.later = journal.NoteDirectChange(std::move(key), *std::move(results));

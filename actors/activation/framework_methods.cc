@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/registry.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -43,6 +44,14 @@ bool FrameworkMethods::Is(uint16_t id, FrameworkMethod::Flags flag) const {
 const char* FrameworkMethods::NameOf(uint16_t id) const {
   const FrameworkMethod* method = Find(id);
   return method == nullptr ? "a call of a module" : method->name;
+}
+
+std::string NameOfMethod(const Registry& registry, uint64_t type, uint64_t interface_id,
+                         uint16_t method_id) {
+  if (interface_id == kActivationInterface) return registry.framework_methods().NameOf(method_id);
+  const ActorType* const hosted = registry.Find(type);
+  const MethodInfo* const method = hosted ? hosted->FindMethod(interface_id, method_id) : nullptr;
+  return method != nullptr ? method->name : absl::StrCat("method ", method_id);
 }
 
 kj::Exception LacksModule(const std::string& node, std::string_view purpose) {

@@ -22,6 +22,7 @@
 namespace troupe {
 
 class Module;
+class Registry;
 
 struct FrameworkMethod {
   // These apply to methods below 256. Without one of the first two, only nodes may call the method.
@@ -59,6 +60,10 @@ class FrameworkMethods {
  private:
   std::map<uint16_t, FrameworkMethod> by_id_;
 };
+
+// Names a method of an actor type or of the framework, even if this program lacks it.
+std::string NameOfMethod(const Registry& registry, uint64_t type, uint64_t interface_id,
+                         uint16_t method_id);
 
 // Returns the error for a call that needs a module which the program of `node` does not have.
 kj::Exception LacksModule(const std::string& node, std::string_view purpose);

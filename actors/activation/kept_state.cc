@@ -11,6 +11,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/hash_input.h"
@@ -85,8 +86,7 @@ std::optional<Congestion::Place> FindCongestion(const ActorSelf& from, const Act
                                                 uint16_t method_id) {
   Congestion& congestion = from.worker.congestion();
   if (congestion.empty()) return std::nullopt;
-  return congestion.Find(from.shard.shard_id(), ShardOf(target, from.worker.map()), target,
-                         method_id);
+  return congestion.Find(from.shard.id(), ShardOf(target, from.worker.map()), target, method_id);
 }
 
 }  // namespace
@@ -95,7 +95,7 @@ KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string
 
 void KeptState::Load(const StoredActor& stored) {
   state = stored.state;
-  if (stored.version.epoch == self_.shard.epoch()) batch = stored.version.seq;
+  if (stored.version.epoch == self_.shard.commits.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
   was_dated_ = summary.used != absl::InfinitePast();
@@ -106,11 +106,12 @@ void KeptState::Load(const StoredActor& stored) {
 ActorRows& KeptState::Rows() {
   if (rows != nullptr) return *rows;
   const auto stored = [&self = self_](uint64_t id) {
-    const StoredActor* row = self.shard.store().Find(RowId{self.id, id}.Encode());
+    const StoredActor* row = self.shard.commits.store().Find(RowId{self.id, id}.Encode());
     return row == nullptr ? nullptr : row->state;
   };
-  rows = std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
-                                     [&self = self_] { return self.shard.store().partial(); });
+  rows =
+      std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
+                                  [&self = self_] { return self.shard.commits.store().partial(); });
   return *rows;
 }
 
@@ -198,7 +199,7 @@ void KeptState::RequireFinal(std::string_view called) const {
 }
 
 Id128 KeptState::OwnTurnId() const {
-  return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0,
+  return DerivedId({self_.shard.commits.lineage(), self_.shard.commits.epoch()}, self_.id, 0, 0,
                    self_.shard.next_turn);
 }
 
@@ -243,7 +244,7 @@ void KeptState::UpdateLastUse() {
   const auto& life = self_.type.options.expire_after;
   if (!was_dated_ && (!life || self_.unfit())) return;  // Malformed books must stay as they are.
   if (open() || savepoint != nullptr) return;
-  const StoredActor* stored = self_.shard.store().Find(self_.id);
+  const StoredActor* stored = self_.shard.commits.store().Find(self_.id);
   if (stored == nullptr || state->empty()) return;
   const BooksSummary books = BooksSummary::Of(stored->books);
   // Each update is replicated, so the stored time may lag by a sixteenth of expire_after.
@@ -257,32 +258,21 @@ void KeptState::UpdateLastUse() {
 void KeptState::MarkDirty() {
   constexpr size_t kUpdateBytes = 256;  // The size of a change, without state and rows.
   if (self_.stopped) return;
-  NextBatch& next = self_.shard.next_batch;
-  if (dirty_bytes_ == 0) {
-    dirty_index_ = next.active.size();
-    next.active.push_back(this);
-    batch = next.number = self_.shard.AskForBatch();
-  }
   const size_t bytes =
       kUpdateBytes + (state_changed ? state->size() : 0) + (rows ? rows->saved().bytes() : 0);
-  next.bytes += bytes - std::exchange(dirty_bytes_, bytes);
-}
-
-void KeptState::Stage() {
-  if (dirty_bytes_ == 0) return;
-  self_.shard.next_batch.active[dirty_index_] = nullptr;
-  self_.shard.next_batch.Stage(self_.id, TakeChange());
+  batch = self_.shard.commits.Add(*this, bytes);
 }
 
 SafePoint KeptState::Needed(ReadTicket ticket) const {
   const bool knows_others = has_local_calls && !Mutated(kExposedNotAwaited);
-  return {std::max(batch, knows_others ? self_.shard.next_batch.number : 0), ticket.confirmation};
+  return {std::max(batch, knows_others ? self_.shard.commits.newest_batch() : 0),
+          ticket.confirmation};
 }
 
 kj::Promise<void> KeptState::EarlierSafe() {
   Fulfiller<void> caller;
   auto safe = caller.MakePromise();
-  self_.shard.Hold(Needed(), [caller = kj::mv(caller)](bool ok) mutable {
+  self_.shard.commits.Hold(Needed(), [caller = kj::mv(caller)](bool ok) mutable {
     ok ? caller.Fulfill() : caller.Reject(Disconnected("the shard has moved"));
   });
   return safe;
@@ -301,7 +291,6 @@ ActorChange KeptState::TakeChange() {
   if (rows != nullptr) change.rows = rows->TakeChanges();
   Spend(self_.host.clock(), Work::kState, SizeOfRow(change.state));
   state_changed = false;
-  dirty_bytes_ = 0;
   return change;
 }
 
@@ -409,7 +398,7 @@ void KeptState::AddToTurn(Letter letter) {
 
 void KeptState::Post(Letter letter) {
   self_.worker.memory().OnTaken(letter.bytes().size());
-  self_.shard.Post(std::move(letter));
+  if (self_.shard.commits.serves()) self_.shard.channels().Post(std::move(letter));
 }
 
 }  // namespace troupe

@@ -24,13 +24,12 @@
 
 namespace troupe {
 
-class KeptState {
+class KeptState final : public ChangedActor {
  public:
   explicit KeptState(ActorSelf& self);
-  KJ_DISALLOW_COPY(KeptState);
 
   void Load(const StoredActor& stored);  // Throws FAILED if its books are malformed.
-  const ActorId& id() const { return self_.id; }
+  const ActorId& id() const override { return self_.id; }
 
   // ---- The running turns
 
@@ -113,10 +112,8 @@ class KeptState {
   // Lists the actor for the next batch. The batch takes the saved data as they are when it is made,
   // so it has only the newest state.
   void MarkDirty();
-  // Copies the saved changes into the next batch now. This is needed when the activation ends, and
-  // before something is saved that the replicas must not get yet.
-  void Stage();
-  ActorChange TakeChange();  // For NextBatch.
+  void Stage() { self_.shard.commits.Stage(*this); }
+  ActorChange TakeChange() override;
   // Returns the point that must be safe before anything leaves that depends on the saved changes.
   SafePoint Needed(ReadTicket ticket = {}) const;
   kj::Promise<void> EarlierSafe();  // Waits until Needed() is safe. Rejects if the shard moves.
@@ -153,9 +150,6 @@ class KeptState {
 
   ActorSelf& self_;
   bool was_dated_ = false;  // The loaded books had a time of last use (P6.31).
-  size_t dirty_bytes_ =
-      0;  // The actor's share of NextBatch::bytes, or 0 if it is not listed there.
-  size_t dirty_index_ = 0;  // Its position in NextBatch::active.
 };
 
 }  // namespace troupe

@@ -61,12 +61,8 @@ class OfflineRuns::Shard final : private Journals::Owner {
   Id128 PostTo(ShardId, Letter, absl::Time) override { Throw(Failed("a check has made a call")); }
   std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
                          uint16_t method_id) const override {
-    const ActorType* const type = actor.registry().Find(callee.type);
-    const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
-    std::string name = method != nullptr ? method->name : absl::StrCat("method ", method_id);
-    if (interface_id == kActivationInterface)
-      name = actor.registry().framework_methods().NameOf(method_id);
-    return absl::StrCat(name, " on ", actor.NameOf(callee));
+    return absl::StrCat(NameOfMethod(actor.registry(), callee.type, interface_id, method_id),
+                        " on ", actor.NameOf(callee));
   }
 
   ClusterState map_;

@@ -6,14 +6,16 @@
 #include "absl/strings/str_replace.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/newer_calls.h"
+#include "troupe/actors/channels/shard_channels.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 void PendingReplay::Load() {
   run_ = std::make_unique<Run>();
-  run_->journal = self_.shard.journals().Find(self_.id);
-  if (kept_.begun->kind != BegunTurn::Kind::kPart) run_->call = self_.shard.Reopen(*kept_.begun);
+  run_->journal = self_.shard.channels().journals().Find(self_.id);
+  if (kept_.begun->kind != BegunTurn::Kind::kPart)
+    run_->call = self_.shard.channels().Reopen(*kept_.begun);
 }
 
 void PendingReplay::TakeOver(Turn& turn) {
@@ -67,11 +69,10 @@ void PendingReplay::End(const kj::Exception& why) {
 
 void PendingReplay::GiveUp() {
   if (has_effects()) {
-    self_.shard.KeepDeadLetter(
-        {.what = Name(),
-         .error = "it is left half done, because its call is no longer stored",
-         .effects = journal()->DescribeEffects(),
-         .actor = self_.id});
+    self_.KeepDeadLetter({.what = Name(),
+                          .error = "it is left half done, because its call is no longer stored",
+                          .effects = journal()->DescribeEffects(),
+                          .actor = self_.id});
   }
   Forget();
 }

@@ -14,7 +14,7 @@ namespace troupe {
 
 void ReadTurns::Start(kj::Own<InboundCall> call) {
   ++kept_.reads;
-  Read begun{kj::mv(call), self_.shard.StartRead()};
+  Read begun{kj::mv(call), self_.shard.commits.StartRead()};
   const CallHeader& header = begun.call->header();
   begun.call->NoteBegin();
   begun.context = std::make_unique<MethodContext>(begun.call->params(), origins_.OfTurns());

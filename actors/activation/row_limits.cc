@@ -14,21 +14,21 @@ constexpr uint64_t kBudgetPerColdRow = 1024;
 
 // Returns the budget that the limits are calculated from, or 0 if there are none.
 uint64_t BudgetForRows(const ActorParts& actor, RowLimits::Limit limit) {
-  const uint64_t budget = actor.self.shard.SmallestBudgetBytes();
+  const uint64_t budget = actor.self.shard.space.SmallestBudgetBytes();
   return limit == RowLimits::kForCalls ? budget : budget + budget / 4;
 }
 
 }  // namespace
 
 void RowLimits::OnLoaded(const ActorSelf& self, const ActorRows& rows) {
-  if (self.shard.SmallestBudgetBytes() == 0) return;
+  if (self.shard.space.SmallestBudgetBytes() == 0) return;
   loaded_weight_ = -rows.saved_weight();
   const auto add = [this](const ActorId& row, const StoredActor& stored) {
     const uint64_t id = FromBigEndian(std::string_view(row.key).substr(row.key.size() - 8));
     loaded_weight_ += ActorRows::WeightOf(id, stored.state);
     return true;
   };
-  self.shard.store().Scan(IdRange::RowsBeforeCold(self.id), add);
+  self.shard.commits.store().Scan(IdRange::RowsBeforeCold(self.id), add);
 }
 
 std::string RowLimits::WhyNoGrowth(ActorParts& actor, Limit limit) {

@@ -55,12 +55,12 @@ size_t GrowthByLetters(const Turn& turn) {
 }
 
 std::string WhyNoRoomForCall(const ActorSelf& self, const KeptState& kept) {
-  std::string why = self.shard.WhyNoRoom();
+  std::string why = self.shard.space.WhyNoRoom();
   constexpr auto level = MemoryLevel::kFull;
   // An actor with a change in this epoch exists, even if the store does not have it yet.
   if (why.empty() && self.type.state && kept.batch <= 1 && self.worker.memory().MayRefuse(level) &&
-      !self.shard.store().Has(self.id) && !IsCongested(self))
-    why = self.shard.WhyNoMemory(level);
+      !self.shard.commits.store().Has(self.id) && !IsCongested(self))
+    why = self.shard.space.WhyNoMemory(level);
   return why;
 }
 
@@ -71,7 +71,7 @@ std::unique_ptr<kj::Exception> WhyTurnIsPutOff(const ActorSelf& self, const Kept
   const bool oversized = self.parts != nullptr && memory.HasOversized(method);
   if (!overgrown && !oversized) return nullptr;
   if (kept.begun != nullptr) return nullptr;  // A replay may have had its effect already.
-  std::string why = overgrown ? self.shard.WhyNoMemory(MemoryLevel::kOverfull) : "";
+  std::string why = overgrown ? self.shard.space.WhyNoMemory(MemoryLevel::kOverfull) : "";
   if (why.empty() && oversized) why = self.parts->row_limits.WhyTooLarge(*self.parts);
   if (why.empty()) return nullptr;
   return std::make_unique<kj::Exception>(NoMemoryForTurn(self, " is put off", why));
@@ -95,7 +95,7 @@ void CheckGrowth(const ActorSelf& self, const KeptState& kept, int64_t growth_by
   if (turn.call.get() != nullptr && IsToldLetter(turn.call->header().id) && IsCongested(self))
     growth_bytes -= static_cast<int64_t>(sizeof(HeldLetter) + turn.call->params().size_bytes());
   const std::optional<MemoryLevel> level = LevelThatUndoes(turn, growth_bytes);
-  const std::string why = level ? self.shard.WhyNoMemory(*level) : "";
+  const std::string why = level ? self.shard.space.WhyNoMemory(*level) : "";
   if (why.empty()) return;
   // Undoing a turn with an effect would leave it half done. So its changes stay, and the next runs
   // of its method are refused instead.

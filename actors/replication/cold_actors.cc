@@ -44,12 +44,12 @@ void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then
 
 void ColdActors::ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then) {
   const auto open = reads_.insert(reads_.end(), {nullptr, kj::mv(then)});
-  open->pending =
-      owner_.BeginRead(std::move(read), [this, open](absl::Time, const ReadImages& done, auto&) {
-        auto go_on = kj::mv(open->then);
-        reads_.erase(open);
-        go_on(done);
-      });
+  open->pending = commits_.ReadFromDisk(std::move(read),
+                                        [this, open](absl::Time, const ReadImages& done, auto&) {
+                                          auto go_on = kj::mv(open->then);
+                                          reads_.erase(open);
+                                          go_on(done);
+                                        });
 }
 
 void ColdActors::Load(const ActorId& actor, kj::Function<void()> then) {
@@ -59,6 +59,25 @@ void ColdActors::Load(const ActorId& actor, kj::Function<void()> then) {
   if (unloaded_.contains(actor) && store_.Has(actor)) return EndLoad(actor);
   unloaded_.erase(actor);  // Without its state in the store, it is not active.
   LoadStateAndRows(actor);
+}
+
+void ColdActors::LoadActorsThatMustRun(const std::function<void()>& then) {
+  if (!store_.partial()) return then();
+  const IdRange rows = IdRange::WakeRows(WakeRowId::kAtStart, WakeRowId::kListed);
+  Read({{rows}}, [this, rows, then](const ActorId&) {
+    std::vector<ActorId> actors;
+    store_.Scan(rows, [&actors](const ActorId& row, const StoredActor&) {
+      actors.emplace_back(OwnerOf(row));
+      return true;
+    });
+    // A load may end at once. The extra count keeps `then` from running before all have begun.
+    const auto left = std::make_shared<size_t>(actors.size() + 1);
+    const auto count = [left, then] {
+      if (--*left == 0) then();
+    };
+    for (const ActorId& actor : actors) Load(actor, [count] { count(); });
+    count();
+  });
 }
 
 void ColdActors::LoadStateAndRows(const ActorId& actor) {
@@ -86,7 +105,7 @@ void ColdActors::GoOn(const ActorId& actor) {
       return ReadPart(actor, load);
     case NextPart::kWait:
       // A load without the permit gives its memory to the one that has it, and later begins again.
-      if (load.permit == nullptr) owner_.ReleaseRows(IdRange::RowsOf(actor));
+      if (load.permit == nullptr) commits_.LetEvict(IdRange::RowsOf(actor));
       return waiting_.push_back(actor);
     case NextPart::kGiveUp:
       GiveUp(actor, load);
@@ -140,7 +159,7 @@ void ColdActors::GiveUp(const ActorId& actor, const Loading& load) {
   unloaded.since = clock_.Now();
   unloaded.pause = is_first ? kLoadPause.min : kLoadPause.Next(unloaded.pause);
   unloaded.is_tried = false;
-  owner_.ReleaseRows(IdRange::RowsOf(actor));
+  commits_.LetEvict(IdRange::RowsOf(actor));
 }
 
 // Runs the callbacks that wait for the actor. A callback may add further ones, or call ListRows()
@@ -199,6 +218,20 @@ void ColdActors::Clear() {
   for (auto& [actor, load] : std::exchange(loads_, {})) {
     while (!load.callbacks.empty()) load.callbacks.pop_front();  // Sends their calls back in order.
   }
+}
+
+// ---- Eviction
+
+bool ColdActors::LetGo(const ActorId& actor) {
+  const StoredActor* stored = store_.Find(actor);
+  if (stored == nullptr) return false;
+  commits_.LetEvict(IdRange::Only(actor));
+  for (const IdRange& range : index_.RangesOf(actor, stored->books)) commits_.LetEvict(range);
+  return true;
+}
+
+void ColdActors::LetAllGo() {
+  if (commits_.durable()) commits_.LetEvict({});
 }
 
 // ---- Unloaded actors

@@ -11,6 +11,7 @@
 // that wait.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -19,6 +20,7 @@
 
 #include "kj/function.h"
 #include "troupe/actors/replication/replica_disk.h"
+#include "troupe/actors/replication/shard_commits.h"
 #include "troupe/actors/replication/shard_index.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/runtime/clock.h"
@@ -36,9 +38,7 @@ class ColdActors {
  public:
   class Owner {
    public:
-    virtual OwnedRead BeginRead(DiskRead read, PendingRead::Then then) = 0;
     virtual bool IsActive(ActorView actor) const = 0;
-    virtual void ReleaseRows(const IdRange& rows) = 0;  // NeedsNoMemory() has become true for them.
     virtual void OnLoadedAfterAll(const ActorId& actor) = 0;  // It is no longer unloaded.
 
    protected:
@@ -46,9 +46,14 @@ class ColdActors {
   };
 
   // The references outlive this object.
-  ColdActors(Owner& owner, Clock& clock, WorkerMemory& memory, const ActorStore& store,
-             const ShardIndex& index)
-      : owner_(owner), clock_(clock), memory_(memory), store_(store), index_(index) {}
+  ColdActors(Owner& owner, Clock& clock, WorkerMemory& memory, ShardCommits& commits,
+             ShardIndex index)
+      : owner_(owner),
+        clock_(clock),
+        memory_(memory),
+        commits_(commits),
+        store_(commits.store()),
+        index_(index) {}
 
   // A read may stop early, at its limit of bytes. `then` gets the first id that was not read.
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
@@ -56,6 +61,15 @@ class ColdActors {
   void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);
   // Reads an actor with its rows. The callbacks for one actor run in order.
   void Load(const ActorId& actor, kj::Function<void()> then);
+  // Reads the actors that must run without being called, such as those with a run to replay, and
+  // then calls `then`. Nothing may be evicted meanwhile, so that it finds all of them in the store.
+  void LoadActorsThatMustRun(const std::function<void()>& then);
+  // Returns true if the actor can be activated, or be given a call, without waiting for the disk.
+  bool IsAtHand(ActorView actor) const {
+    return !store_.partial() || (!IsLoading(actor) && owner_.IsActive(actor));
+  }
+  // Returns true if the actor is active, or is being read in order to become active.
+  bool IsInUse(ActorView actor) const { return owner_.IsActive(actor) || IsLoading(actor); }
   bool IsLoading(ActorView actor) const { return loads_.contains(actor); }
   size_t loading() const { return loads_.size(); }
   void Clear();
@@ -63,14 +77,20 @@ class ColdActors {
   void Tick();
   bool waits_for_memory() const { return !waiting_.empty(); }
 
+  // ---- Eviction
+
+  // Lets the entries of an actor leave the store at the next tick. Returns false if it has none.
+  bool LetGo(const ActorId& actor);
+  void LetAllGo();
+  // Returns true for an entry that must stay although it was let go.
+  bool MustStay(ActorView entry) const { return IsInUse(OwnerOf(entry)) && !NeedsNoMemory(entry); }
+
   // ---- Unloaded actors
 
   const UnloadedActor* FindUnloaded(ActorView actor) const {
     const auto found = unloaded_.find(actor);
     return found == unloaded_.end() ? nullptr : &found->second;
   }
-  // Returns true for a row of an unloaded actor, which may be evicted although that is active.
-  bool NeedsNoMemory(ActorView entry) const;
   // Sets UnloadedActor::rows, and then calls `then`, ahead of the callbacks that wait for the
   // actor. No read for the actor may be under way.
   void ListRows(const ActorId& actor, kj::Function<void()> then);
@@ -105,12 +125,15 @@ class ColdActors {
   void ListFrom(const ActorId& actor, const ActorId& first, std::vector<uint64_t> rows);
   void EndLoad(const ActorId& actor);
   uint64_t FreeBytes() const;
+  // Returns true for a row of an unloaded actor, which may be evicted although that is active.
+  bool NeedsNoMemory(ActorView entry) const;
 
   Owner& owner_;
   Clock& clock_;
   WorkerMemory& memory_;
+  ShardCommits& commits_;
   const ActorStore& store_;
-  const ShardIndex& index_;
+  const ShardIndex index_;
   std::list<OpenRead> reads_;
   std::map<ActorId, Loading, ActorView::Less> loads_;
   std::vector<ActorId> waiting_;  // The loads that wait for memory.

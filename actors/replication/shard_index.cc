@@ -36,6 +36,10 @@ ShardSummary ShardSummary::Of(const ActorStore& store) {
   return ValueOf<ShardSummary>(store.Find(RowOfSummary()));
 }
 
+size_t CountActors(const ActorStore& store) {
+  return store.partial() ? ShardSummary::Of(store).actors : store.size_without_rows();
+}
+
 ShardIndex::ShardIndex(const Registry& registry) {
   for (const auto& module : registry.modules()) {
     if (module->lists_actors()) listed_ |= SetOf(module->table());

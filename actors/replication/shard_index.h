@@ -24,6 +24,9 @@ struct ShardSummary {
   friend bool operator==(const ShardSummary&, const ShardSummary&) = default;
 };
 
+// Counts the actors of a replica, including those that are only on disk.
+size_t CountActors(const ActorStore& store);
+
 class ShardIndex {
  public:
   explicit ShardIndex(const Registry& registry);

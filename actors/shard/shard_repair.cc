@@ -5,7 +5,7 @@
 
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/repair.capnp.h"
-#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/shard/serving_shard.h"
 #include "troupe/actors/shard/shard_salvage.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/message_bytes.h"
@@ -24,10 +24,10 @@ class ShardRepair {
  public:
   using Action = wire::RepairRequest::Action;
 
-  ShardRepair(LocalShard& shard, const ClusterState& map, wire::RepairRequest::Reader request)
+  ShardRepair(ServingShard& shard, const ClusterState& map, wire::RepairRequest::Reader request)
       : shard_(shard), map_(map), request_(request), which_(request.getWhich().cStr()) {
     KJ_REQUIRE(action_ <= Action::END, "this node does not know the action");
-    if (shard.cluster_is_held && action_ != Action::LIST && action_ != Action::SHOW)
+    if (shard.phase().held && action_ != Action::LIST && action_ != Action::SHOW)
       Throw(Failed(kClusterIsHeld, ErrorCode::kHeld));
   }
 
@@ -123,12 +123,12 @@ class ShardRepair {
     return out;
   }
 
-  LocalShard& shard_;
+  ServingShard& shard_;
   const ClusterState& map_;
   const wire::RepairRequest::Reader request_;
   const Action action_ = request_.getAction();
   const std::string which_;
-  const absl::Time wall_now_ = shard_.WallNow();
+  const absl::Time wall_now_ = shard_.worker.WallNow();
   capnp::MallocMessageBuilder message_;
   std::vector<capnp::Orphan<Entry>> entries_;
   size_t text_bytes_ = 0, params_bytes_ = 0;
@@ -136,16 +136,27 @@ class ShardRepair {
   bool is_partial_ = false;
 };
 
+// Lets the actors whose records are lost run with what is left of them.
+void AcceptLosses(ServingShard& shard) {
+  shard.commits.Store(RowOfLosses(), nullptr);
+  for (Activation* activation : shard.activations().List()) {
+    if (!WhyLost(shard.commits.store(), activation->id()).empty()) activation->OnLoadedAfterAll();
+  }
+}
+
 }  // namespace
 
-Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
-                     const Payload& params) {
+Payload AnswerRepair(ServingShard& shard, absl::Time now, const Payload& params) {
   const MessageIn<wire::RepairRequest> request(params.bytes());
+  const ClusterState& map = shard.worker.map();
   if (request->getSubject() == wire::RepairRequest::Subject::LOSSES)
-    return AnswerSalvage(shard, map, now, params);
+    return AnswerSalvage(shard.commits.replica(), map, params, [&shard] { AcceptLosses(shard); });
   ShardRepair repair(shard, map, *request);
-  const bool of_runs = request->getSubject() == wire::RepairRequest::Subject::RUNS;
-  of_runs ? repair.VisitRuns(now) : repair.VisitDeadLetters();
+  if (request->getSubject() == wire::RepairRequest::Subject::RUNS) {
+    repair.VisitRuns(now);
+  } else {
+    repair.VisitDeadLetters();
+  }
   return std::move(repair).Answer();
 }
 

@@ -5,15 +5,13 @@
 #pragma once
 
 #include "troupe/actors/calls/call.h"
-#include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
 
-class LocalShard;
+class ServingShard;
 
 // Returns the results of kRepairMethod. The caller must hold them back until the shard's next batch
 // is safe. Throws kj::Exception if `request` is malformed.
-Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
-                     const Payload& request);
+Payload AnswerRepair(ServingShard& shard, absl::Time now, const Payload& request);
 
 }  // namespace troupe

@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/repair.capnp.h"
-#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/replication/shard_replica.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/runtime/printable.h"
 
@@ -85,11 +85,10 @@ bool AsksForSalvage(const InboundCall& call) {
   return asks;
 }
 
-Payload AnswerSalvage(LocalShard& shard, const ClusterState& map, absl::Time now,
-                      const Payload& params) {
+Payload AnswerSalvage(const ShardReplica& replica, const ClusterState& map, const Payload& params,
+                      absl::FunctionRef<void()> give_up) {
   using Action = wire::RepairRequest::Action;
   const Action action = MessageIn<wire::RepairRequest>(params.bytes())->getAction();
-  ShardReplica& replica = shard.replica();
   const ShardLoss loss = FindLoss(replica, map);
   capnp::MallocMessageBuilder message;
   auto answer = message.initRoot<wire::RepairAnswer>();
@@ -101,14 +100,7 @@ Payload AnswerSalvage(LocalShard& shard, const ClusterState& map, absl::Time now
   if (action != Action::END && (action != Action::ACCEPT || !loss.awaited.empty()))
     return Payload::Of(message);
   answer.setCount(1);
-  if (replica.mender() != nullptr) {
-    shard.Do([&](auto& out) { replica.Salvage(now, out); });
-    return Payload::Of(message);
-  }
-  shard.Store(RowOfLosses(), nullptr);
-  for (Activation* activation : shard.activations().List()) {
-    if (!WhyLost(replica.store(), activation->id()).empty()) activation->OnLoadedAfterAll();
-  }
+  give_up();
   return Payload::Of(message);
 }
 

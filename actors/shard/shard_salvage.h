@@ -6,13 +6,13 @@
 
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
 
 class ActorStore;
-class LocalShard;
 class ShardReplica;
 
 // Returns why the actor must refuse calls, or an empty text.
@@ -26,8 +26,8 @@ ShardLoss FindLoss(const ShardReplica& replica, const ClusterState& map);
 
 bool AsksForSalvage(const InboundCall& call);
 // Returns the results of kRepairMethod for the subject `losses`. Works while the shard serves, and
-// while its elected replica is damaged.
-Payload AnswerSalvage(LocalShard& shard, const ClusterState& map, absl::Time now,
-                      const Payload& params);
+// while its elected replica is damaged. Calls `give_up` if the operator accepts the loss.
+Payload AnswerSalvage(const ShardReplica& replica, const ClusterState& map, const Payload& params,
+                      absl::FunctionRef<void()> give_up);
 
 }  // namespace troupe

@@ -1,18 +1,17 @@
-// ShardStorage: does the disk I/O of one replica, and decides which of its actors stay in memory
-// (docs/protocol.md P3.29). ShardDisk: the disk that it needs for that.
+// ShardStorage: does the disk I/O of one replica. ShardDisk: the disk that it needs for that.
 //
 // Used on one event loop only. Every replica has a ShardStorage. That of a memory-only replica
-// never uses the disk, and finds all actors in memory.
+// never uses the disk.
 #pragma once
 
 #include <memory>
 
 #include "absl/functional/function_ref.h"
 #include "kj/async.h"
-#include "troupe/actors/replication/cold_actors.h"
 #include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/shard/activations.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/clock.h"
 
 namespace troupe {
 
@@ -37,7 +36,7 @@ class ShardDisk {
   ~ShardDisk() = default;
 };
 
-class ShardStorage final : private ColdActors::Owner {
+class ShardStorage {
  public:
   class Owner {
    public:
@@ -45,86 +44,40 @@ class ShardStorage final : private ColdActors::Owner {
     virtual void Do(absl::FunctionRef<void(ReplicaEffects&)> step) = 0;
     virtual void OnRestored() = 0;  // The replica has its data, and can take a cluster map.
     virtual void OnDiskDone() = 0;  // The replica has learned that a read or write has ended.
-    virtual void OnLoadedAfterAll(const ActorId& actor) = 0;  // See ColdActors.
 
    protected:
     ~Owner() = default;
   };
 
   // All references outlive this object. If the replica is durable, begins to read its data.
-  ShardStorage(Clock& clock, ActivationWorker& worker, ShardDisk& disk, Owner& owner,
-               ShardReplica& replica, const ReplicaOptions& options, const Activations& activations,
-               const NextBatch& next_batch);
+  ShardStorage(Clock& clock, const SharedMap& map, ShardDisk& disk, Owner& owner,
+               ShardReplica& replica);
   KJ_DISALLOW_COPY(ShardStorage);
 
   bool durable() const { return durable_; }
   // True until a durable replica has read its data. It takes no maps or messages meanwhile.
   bool restoring() const { return restoring_; }
-  size_t CountActors() const;  // Including those that are only on disk.
-
-  // ---- Writing and reading
 
   // Begins the writes and reads that the replica has asked for.
   void Perform(ReplicaEffects& effects);
   void OnWritten(absl::Time now, uint64_t number);  // `number` is that of a DiskWrite.
-  void Checkpoint(absl::Time now);  // Only for a durable replica that is not restoring().
-  // Passes the changes that `source` makes on to `take`. A durable shard adds those of its index.
-  void AddIndex(absl::FunctionRef<void(ActorSource::Take)> source, ActorSource::Take take) const {
-    durable_ ? index_.Add(replica_.store(), source, take) : source(take);
-  }
-  void Tick(absl::Time now);
-  // True if work has been postponed to the next Tick(), because of the disk or the memory.
-  bool has_postponed_work() const { return waits_to_tidy_ || cold_.waits_for_memory(); }
-
-  // ---- The actors in the memory of a primary
-
-  ColdActors& cold() { return cold_; }
-  const ColdActors& cold() const { return cold_; }
-  // Returns true if the actor can be activated, or be given a call, without waiting for the disk.
-  bool IsAtHand(ActorView actor) const {
-    return !replica_.store().partial() ||
-           (!cold_.IsLoading(actor) && activations_.Find(actor) != nullptr);
-  }
-  // Returns true if the actor is active, or is being read in order to become active.
-  bool IsInUse(ActorView actor) const {
-    return activations_.Find(actor) != nullptr || cold_.IsLoading(actor);
-  }
-  // Returns how many idle actors may keep their objects for their whole idle timeout.
-  size_t IdleObjectsMax() const;
-
-  // Reads the actors that must run without being called, such as those with a run to replay, and
-  // then calls `then`. Nothing leaves memory meanwhile, so `then` finds all of them in the store.
-  void Start(std::function<void()> then);
-  bool starting() const { return starting_; }
-  void Stop();  // Drops the reads of a primary that stops serving, without calling back.
-
-  // Lets the entries of an actor leave memory at the next Tick(). Returns false if it has none.
-  bool Release(const ActorId& actor);
-  void ReleaseAll();  // The entries of the actors that are in use stay anyway.
+  // These two are only for a durable replica that is not restoring().
+  void Checkpoint(absl::Time now);
+  void Tidy(absl::Time now);  // Must be called regularly.
+  // True if work has been postponed to the next Tidy(), because the disk or the worker is busy.
+  bool waits_to_tidy() const { return waits_to_tidy_; }
 
  private:
   void Begin(RestoredReplica restored);
-  // Implements ColdActors::Owner.
-  OwnedRead BeginRead(DiskRead read, PendingRead::Then then) override;
-  bool IsActive(ActorView actor) const override { return activations_.Find(actor) != nullptr; }
-  void ReleaseRows(const IdRange& rows) override { replica_.Release(rows); }
-  void OnLoadedAfterAll(const ActorId& actor) override { owner_.OnLoadedAfterAll(actor); }
-
   void OnRead(uint64_t number, const ReadImages& read);
-  void Evict();
 
   Clock& clock_;
-  ActivationWorker& worker_;
+  const SharedMap& map_;
   ShardDisk& disk_;
   Owner& owner_;
   ShardReplica& replica_;
-  const Activations& activations_;
-  const NextBatch& next_batch_;
   const bool durable_;
-  const ShardIndex index_;
-  ColdActors cold_;
   bool restoring_ = durable_;
-  bool starting_ = false;
   absl::Time next_tidy_ = absl::InfinitePast();
   bool waits_to_tidy_ = false;
   // A read cannot be cancelled, and may end after this object. So it holds a weak copy of this.

@@ -40,18 +40,17 @@ struct WakeInWindow {
 OpenWakes::OpenWakes() : window_(std::make_shared<WakeWindow>()) {}
 
 Waker::Waker(Owner& owner, ActivationShard& shard, const Activations& activations,
-             ShardStorage& storage, const ShardDisk& disk, const OpenWakes& of_worker)
+             const ShardDisk& disk, const OpenWakes& of_worker)
     : owner_(owner),
       shard_(shard),
-      worker_(shard.worker()),
-      clock_(shard.host().clock()),
+      worker_(shard.worker),
+      clock_(shard.host.clock()),
       activations_(activations),
-      storage_(storage),
       disk_(disk),
       of_worker_(of_worker),
-      list_(shard.store(), storage.durable() ? &storage.cold() : nullptr,
-            [&owner] { owner.OnEarlierTick(); }),
-      ends_(shard.host().log(), "waking failed") {}
+      list_(shard.commits.store(), shard.commits.durable() ? &shard.cold : nullptr,
+            [&shard] { shard.worker.OnEarlierWork(shard.id()); }),
+      ends_(shard.host.log(), "waking failed") {}
 
 void Waker::WakeDue() {
   const absl::Time now = worker_.WallNow();
@@ -68,7 +67,7 @@ void Waker::WakeDue() {
 size_t Waker::Allow() {
   if (!shard_.MayChange()) return 0;
   const absl::Time now = clock_.Now();
-  const bool from_disk = shard_.store().partial();
+  const bool from_disk = shard_.commits.store().partial();
   size_t most = kWokenAtOnce;
   const auto limit = [&most](size_t room, size_t used) {
     most = std::min(most, room - std::min(room, used));
@@ -77,15 +76,14 @@ size_t Waker::Allow() {
   // The wakes of other shards may be stuck, so each shard gets one regardless of them.
   if (of_shard_.count(OpenWakes::kShard) == 0) most = std::max<size_t>(most, 1);
   if (from_disk && worker_.memory().level() >= MemoryLevel::kLow)
-    limit(kBusyWhileMemoryIsLow, storage_.cold().loading() + activations_.looked_after());
+    limit(kBusyWhileMemoryIsLow, shard_.cold.loading() + activations_.looked_after());
   if (now < refused_ + kRefusalCounts)
     limit(kShortQueue, worker_.slice().waiting() + disk_.open_reads());
   if (most == 0 && now < allowed_ + kOneAtLeastEvery) return 0;
   // The time of the timer stands still during a tick.
-  const int64_t tick =
-      (shard_.host().timer().now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS;
+  const int64_t tick = (shard_.host.timer().now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS;
   most = std::min(std::max<size_t>(most, 1),
-                  of_worker_.window()->Allow(now, tick, shard_.shard_id(), allowed_));
+                  of_worker_.window()->Allow(now, tick, shard_.id(), allowed_));
   if (most > 0) allowed_ = now;
   return most;
 }
@@ -94,14 +92,14 @@ bool Waker::MayWakeForLetter(ActorView target) const {
   // Only the end of one of its own wakes makes a shard ask again, so it must get at least one.
   if (of_shard_.count(OpenWakes::kLetter) == 0) return true;
   const size_t most = kOpenWakesByLettersMax >> static_cast<int>(worker_.memory().level());
-  return of_worker_.count(OpenWakes::kLetter) < most || storage_.IsInUse(target);
+  return of_worker_.count(OpenWakes::kLetter) < most || shard_.cold.IsInUse(target);
 }
 
 void Waker::Begin(const ActorId& actor, OpenWakes::By cause, kj::Function<void(Activation&)> wake) {
   const std::pair tokens(of_shard_.Add(cause), of_worker_.Add(cause));
   std::shared_ptr<WakeInWindow> timed;
   if (cause == OpenWakes::kShard)
-    timed = std::make_shared<WakeInWindow>(of_worker_.window(), clock_.Now(), shard_.shard_id());
+    timed = std::make_shared<WakeInWindow>(of_worker_.window(), clock_.Now(), shard_.id());
   owner_.Activate(actor, [this, wake = kj::mv(wake), tokens, timed](Activation& woken) mutable {
     wake(woken);
     // On a busy worker, the actor's turn waits for a time slice. Wait in the same queue, behind it.
@@ -111,12 +109,13 @@ void Waker::Begin(const ActorId& actor, OpenWakes::By cause, kj::Function<void(A
     // The turn takes several events, and only its end puts its change into a batch.
     if (timed != nullptr) has_run = has_run.then([] { return kj::evalLast([] {}); });
     ends_.add(has_run.then([this, tokens, timed] {
-      const SafePoint needed{shard_.next_batch.number};
-      const bool waits = timed != nullptr && !shard_.IsSafe(needed);
+      const SafePoint needed{shard_.commits.newest_batch()};
+      const bool waits = timed != nullptr && !shard_.commits.IsSafe(needed);
       if (timed != nullptr && !waits) timed->window->OnSafeAtOnce(clock_.Now(), timed->wake);
-      shard_.Hold(needed, [this, tokens, timed, waits](bool safe) {
+      shard_.commits.Hold(needed, [this, tokens, timed, waits](bool safe) {
         if (!safe) return;
-        const auto medium = storage_.durable() ? StorageMedium::kDisk : StorageMedium::kMemory;
+        const auto medium =
+            shard_.commits.durable() ? StorageMedium::kDisk : StorageMedium::kMemory;
         if (waits) timed->window->OnSafe(clock_.Now(), timed->wake, medium);
         owner_.OnWakeEnded();
       });

@@ -14,6 +14,7 @@
 #include <memory>
 
 #include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/shard/activations.h"
 #include "troupe/actors/shard/shard_storage.h"
 #include "troupe/actors/shard/wake_list.h"
 #include "troupe/runtime/tasks.h"
@@ -46,16 +47,15 @@ class Waker {
    public:
     // Calls `then` when the actor is active, perhaps at once, or never.
     virtual void Activate(const ActorId& actor, kj::Function<void(Activation&)> then) = 0;
-    virtual void OnEarlierTick() = 0;  // next() may have become earlier.
-    virtual void OnWakeEnded() = 0;    // MayWakeForLetter() may have become true.
+    virtual void OnWakeEnded() = 0;  // MayWakeForLetter() may have become true.
 
    protected:
     ~Owner() = default;
   };
 
   // All references outlive this object. `of_worker` counts the wakes of all shards of the worker.
-  Waker(Owner& owner, ActivationShard& shard, const Activations& activations, ShardStorage& storage,
-        const ShardDisk& disk, const OpenWakes& of_worker);
+  Waker(Owner& owner, ActivationShard& shard, const Activations& activations, const ShardDisk& disk,
+        const OpenWakes& of_worker);
   KJ_DISALLOW_COPY(Waker);
 
   // ---- Wake times. They are in the cluster's time.
@@ -88,7 +88,6 @@ class Waker {
   ActivationWorker& worker_;
   Clock& clock_;
   const Activations& activations_;
-  const ShardStorage& storage_;
   const ShardDisk& disk_;
   const OpenWakes& of_worker_;
   WakeList list_;

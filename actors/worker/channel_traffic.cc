@@ -70,7 +70,7 @@ void ChannelTraffic::Run() {
   run_.Cancel();
   std::swap(to_deliver_, delivering_);
   delivering_.EraseIf([this](ShardId shard) {
-    if (LocalShard* local_shard = local_shards_.Find(shard)) local_shard->DeliverLetters();
+    if (ServingShard* serving = local_shards_.FindServing(shard)) serving->DeliverLetters();
     return true;
   });
 }
@@ -110,9 +110,8 @@ bool ChannelTraffic::Take(From from, std::string_view parcels) {
     if (parcel.kind == Parcel::Kind::kFloors) return floors_.Hear(*self_.map, body);
     leaves_work = true;
     if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
-    LocalShard* const local_shard = local_shards_.Find(parcel.to);
-    if (local_shard != nullptr && local_shard->runs_actors())
-      local_shard->channels().OnParcel(now, parcel, body);
+    if (ServingShard* serving = local_shards_.FindServing(parcel.to))
+      serving->channels().OnParcel(now, parcel, body);
   });
   return leaves_work;
 }

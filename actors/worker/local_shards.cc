@@ -26,7 +26,7 @@ constexpr size_t kManyPrimaries = 2048;
 
 }  // namespace
 
-LocalShards::LocalShards(WorkerSelf& self, LocalShard::Owner& owner, WorkerDisk::OnFlushed flushed)
+LocalShards::LocalShards(WorkerSelf& self, ShardWorker& owner, WorkerDisk::OnFlushed flushed)
     : self_(self),
       owner_(owner),
       disk_(
@@ -89,8 +89,7 @@ LocalShard& LocalShards::MakeReplica(ShardId shard) {
   options.learner_slots = &learner_slots_;
   options.memory = &self_.memory;
   auto& slot = shards_[shard];
-  slot = std::make_unique<LocalShard>(self_.host, self_.registry, owner_, shard,
-                                      self_.introduction.boot, options);
+  slot = std::make_unique<LocalShard>(self_.host, owner_, shard, self_.introduction.boot, options);
   slot->replica().OnStalled(self_.stalled);
   slot->SetNoRoom(self_.Now(), no_room_);
   MarkDue(shard);
@@ -146,7 +145,8 @@ void LocalShards::Tick(absl::Time now, Deadlines deadlines) {
     // An error in one shard must not prevent the ticks of the other shards.
     auto failure = kj::runCatchingExceptions([&] {
       local_shard->Tick(now, self_.stalled);
-      if (deadlines == Deadlines::kCheck) local_shard->CheckDeadlines(now);
+      ServingShard* const serving = local_shard->serving();
+      if (deadlines == Deadlines::kCheck && serving != nullptr) serving->CheckDeadlines(now);
       due_[shard] = local_shard->NextWork(now);
     });
     KJ_IF_MAYBE (e, failure) {

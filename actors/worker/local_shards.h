@@ -46,7 +46,7 @@ class ShardList {
 class LocalShards {
  public:
   // The replicas use `owner` to send messages and to reach the rest of the node.
-  LocalShards(WorkerSelf& self, LocalShard::Owner& owner, WorkerDisk::OnFlushed flushed);
+  LocalShards(WorkerSelf& self, ShardWorker& owner, WorkerDisk::OnFlushed flushed);
   KJ_DISALLOW_COPY(LocalShards);
 
   // Returns the replicas, indexed by shard. An entry is null if this worker has no replica of the
@@ -55,6 +55,11 @@ class LocalShards {
   // Null if this worker has no replica.
   LocalShard* Find(ShardId shard) const {
     return shard < shards_.size() ? shards_[shard].get() : nullptr;
+  }
+  // Null unless this worker's replica serves. See LocalShard::serving().
+  ServingShard* FindServing(ShardId shard) const {
+    const LocalShard* const replica = Find(shard);
+    return replica == nullptr ? nullptr : replica->serving();
   }
 
   void OnMap(const ClusterState* before);  // Null at the first map.
@@ -97,7 +102,7 @@ class LocalShards {
   void BeginConfirmation();
 
   WorkerSelf& self_;
-  LocalShard::Owner& owner_;
+  ShardWorker& owner_;
   WorkerDisk disk_;
   PeerHealth health_;
   LearnerSlots learner_slots_;

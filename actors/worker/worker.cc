@@ -36,7 +36,7 @@ Evidence EvidenceOf(const LinkLoss& loss) {
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
-    : LocalShard::Owner(
+    : ShardWorker(
           {slice_, self_.quarantine, self_.suspects, self_.memory, self_.congestion, self_.map}),
       self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
@@ -99,7 +99,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   if (before != nullptr) CountFailovers(*before);
   router_.OnMap(std::move(map));
   for (const ActorId& actor : blamed) {
-    if (LocalShard* shard = ServingReplicaOf(actor)) shard->OnQuarantine(actor);
+    if (ServingShard* shard = ServingShardOf(actor)) shard->OnQuarantine(actor);
   }
   inbound_.SendMaps(self_.Now());
 }
@@ -117,10 +117,8 @@ void Worker::OnCrash(const Bug& bug) {
   self_.suspects.OnCrash(self_.Now(), bug);
 }
 
-LocalShard* Worker::ServingReplicaOf(const ActorId& actor) const {
-  LocalShard* shard =
-      IsPoolKey(actor.key) ? nullptr : local_shards_.Find(ShardOf(actor, *self_.map));
-  return shard != nullptr && shard->replica().serving() ? shard : nullptr;
+ServingShard* Worker::ServingShardOf(const ActorId& actor) const {
+  return IsPoolKey(actor.key) ? nullptr : local_shards_.FindServing(ShardOf(actor, *self_.map));
 }
 
 void Worker::MovePrimaries(std::vector<WantedMove> moves) {
@@ -191,13 +189,6 @@ size_t Worker::OwnerOf(const ActorId& actor) const {
 
 kj::Own<CallOrigin> Worker::NewOriginOfOneCaller() {
   return kj::downcast<OwnOrigin>(*own_origin_).ForOneCaller();
-}
-
-bool Worker::IsReadOnlyMethod(const CallHeader& call) const {
-  const ActorType* type = self_.registry.Find(call.actor.type);
-  if (type == nullptr) return false;
-  const MethodInfo* method = type->FindMethod(call.interface_id, call.method_id);
-  return method != nullptr && method->read_only;
 }
 
 void Worker::DispatchHere(kj::Own<InboundCall> call) {
@@ -290,7 +281,7 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
   call->Finish(LacksModule(node(), "pools"));
 }
 
-void Worker::OnShardCall(const Module& module, LocalShard& shard, kj::Own<InboundCall>& call) {
+void Worker::OnShardCall(const Module& module, ServingShard& shard, kj::Own<InboundCall>& call) {
   const auto found = extension_of_.find(&module);
   if (found != extension_of_.end()) found->second->OnShardCall(shard, call);
 }
@@ -355,32 +346,20 @@ WorkerStatus Worker::status() const {
   out.failovers = failovers_;
   out.flushes = self_.flushes;
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
-    if (ServingReplicaOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
+    if (ServingShardOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
     out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
   }
   const absl::Time now = self_.Now();
   for (const auto& extension : extensions_) extension->AddStatus(out);
   for (const auto& local_shard : local_shards_.all()) {
     if (!local_shard) continue;
-    const bool serves = local_shard->replica().serving();
-    if (const auto since = local_shard->StalledFor(now);
-        since >= (serves ? kStalled : kStartsSlowly) || local_shard->closed()) {
+    const ServingShard* const serving = local_shard->serving();
+    if (serving != nullptr) AddStatus(*serving, now, out);
+    const absl::Duration since = local_shard->StalledFor(now);
+    if (serving == nullptr ? since >= kStartsSlowly : since >= kStalled || serving->phase().closed)
       out.stalled.push_back({local_shard->replica().shard(), since});
-    }
-    if (out.stuck_letters.empty()) out.stuck_letters = local_shard->WhyLettersWait();
-    out.told_waiting += local_shard->NoteWaits(now, out.longest_wait);
-    local_shard->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
-    local_shard->activations().AddPausedRuns(now, out.paused_runs);
-    local_shard->AddDeadLetters(out.dead_letters);
-    local_shard->failing_work.ForEach(WallNow(), [&](const ActorId& actor, const auto& work) {
-      out.FailingOf(work.what).Add(1,
-                                   [&] { return absl::StrCat(NameOf(actor), ": ", work.error); });
-    });
-    out.activations += local_shard->activations().size();
-    out.stored_actors += local_shard->stored_actors();
-    out.serving += serves;
+    out.stored_actors += CountActors(local_shard->replica().store());
     out.restoring += local_shard->restoring();
-    out.closed += local_shard->closed();
     out.set_back += local_shard->lost_calls();
     const ShardReplica& replica = local_shard->replica();
     out.damaged += replica.state().damaged();
@@ -395,14 +374,29 @@ WorkerStatus Worker::status() const {
       out.unchecked += !down.empty();
       for (ReplicaId id : down) out.awaited.insert(self_.map->FindBoot(id)->name);
     }
-    out.suspended += local_shard->activations().suspended().size();
-    for (const auto& actor : local_shard->activations().suspended()) {
-      if (out.suspended_actors.size() >= kSuspendedShown) break;
-      if (auto* active = local_shard->activations().Find(actor))
-        out.suspended_actors.push_back(active->WhySuspended());
-    }
   }
   return out;
+}
+
+void Worker::AddStatus(const ServingShard& shard, absl::Time now, WorkerStatus& out) const {
+  const Activations& activations = shard.activations();
+  ++out.serving;
+  out.closed += shard.phase().closed;
+  if (out.stuck_letters.empty()) out.stuck_letters = shard.WhyLettersWait();
+  out.told_waiting += shard.NoteWaits(now, out.longest_wait);
+  activations.AddLongTurns(now, out.long_turns, kLongTurnsShown);
+  activations.AddPausedRuns(now, out.paused_runs);
+  shard.AddDeadLetters(out.dead_letters);
+  shard.failing_work.ForEach(WallNow(), [&](const ActorId& actor, const auto& work) {
+    out.FailingOf(work.what).Add(1, [&] { return absl::StrCat(NameOf(actor), ": ", work.error); });
+  });
+  out.activations += activations.size();
+  out.suspended += activations.suspended().size();
+  for (const auto& actor : activations.suspended()) {
+    if (out.suspended_actors.size() >= kSuspendedShown) break;
+    if (auto* active = activations.Find(actor))
+      out.suspended_actors.push_back(active->WhySuspended());
+  }
 }
 
 }  // namespace troupe

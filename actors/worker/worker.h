@@ -9,7 +9,8 @@
 // A call passes through these parts:
 //   InboundLinks   reads it from a link, and sends its answer back
 //   Worker         finds the replica of its shard, or forwards it to the worker that owns the shard
-//   LocalShard     admits it if this replica is the primary, and gives it to the actor's Activation
+//   LocalShard     checks its method and its caller's right
+//   ServingShard   exists if this replica is the primary, and gives it to the actor's Activation
 // The reads of actors are sent by the Router, and their other calls by ShardChannels.
 #pragma once
 
@@ -40,7 +41,7 @@ namespace troupe {
 class Worker final : public WorkerBody,
                      private LinkPool::Watcher,
                      private InboundLinks::Owner,
-                     private LocalShard::Owner,
+                     private ShardWorker,
                      private Router::Surroundings,
                      private kj::TaskSet::ErrorHandler {
  public:
@@ -103,7 +104,7 @@ class Worker final : public WorkerBody,
   }
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, Frame& frame) override;
-  // Implements LocalShard::Owner.
+  // Implements ShardWorker.
   void Send(const ReplicaEffects::Outgoing& outgoing) override { traffic_.Send(outgoing); }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { local_shards_.ConfirmRead(shard, id); }
@@ -122,7 +123,7 @@ class Worker final : public WorkerBody,
   const Registry& registry() const override { return self_.registry; }
   Router& router() override { return router_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
-  void OnShardCall(const Module& module, LocalShard& shard, kj::Own<InboundCall>& call) override;
+  void OnShardCall(const Module& module, ServingShard& shard, kj::Own<InboundCall>& call) override;
   bool Traces(const ActorId& actor) const override {
     return self_.tracer != nullptr && self_.tracer->Traces(actor);
   }
@@ -139,15 +140,16 @@ class Worker final : public WorkerBody,
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
   void DispatchHere(kj::Own<InboundCall> call) override;
-  bool IsReadOnlyMethod(const CallHeader& call) const override;
+  bool IsReadOnlyMethod(const CallHeader& call) const override { return IsReadOnly(call); }
   void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;
   size_t OwnerOf(const ActorId& actor) const;
-  LocalShard* ServingReplicaOf(const ActorId& actor) const;  // Null unless this worker serves it.
+  ServingShard* ServingShardOf(const ActorId& actor) const;  // Null unless this worker serves it.
   void AnswerSchema(InboundCall& call) const;
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
+  void AddStatus(const ServingShard& shard, absl::Time now, WorkerStatus& out) const;
   uint64_t CountRefused() const;
   void CountFailovers(const ClusterState& before);
   void Tick(absl::Time now, absl::Duration late);

@@ -16,9 +16,9 @@ namespace troupe {
 class Frame;
 class Link;
 class LinkPool;
-class LocalShard;
 class Router;
 class LocalShards;
+class ServingShard;
 class TurnSlice;
 struct WorkerSelf;
 struct WorkerStatus;
@@ -41,8 +41,8 @@ class WorkerExtension {
 
   virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts the type of the pool.
   // Gets the calls of the methods below 256 that this module has entered (framework_methods.h).
-  // The shard is a primary that serves, and has checked the caller's right.
-  virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
+  // The shard has checked the caller's right.
+  virtual void OnShardCall(ServingShard&, kj::Own<InboundCall>&) {}
   // Gets a frame from another node whose kind the core does not know, on any link.
   virtual void OnFrame(Link&, Frame&) {}
   // May change the moves of primaries that the worker is about to begin.

@@ -28,7 +28,7 @@ struct WorkerStatus {
   uint64_t stored_actors = 0;
   uint64_t serving = 0;    // Primaries that have begun to serve.
   uint64_t restoring = 0;  // Replicas whose data on disk is still being read.
-  uint64_t closed = 0;     // See LocalShard::closed().
+  uint64_t closed = 0;     // See ShardPhase::closed.
   uint64_t unchecked = 0;  // Primaries that wait to be compared with another replica (P3.27).
   uint64_t set_back = 0;   // See LocalShard::lost_calls().
   uint64_t answered = 0;

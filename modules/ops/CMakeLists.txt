@@ -9,7 +9,7 @@ troupe_module(ops MODULES fetch metrics ROOMS . backup check config load spans s
     actors/channels/journals.h actors/channels/letter.h actors/channels/notes.h
     actors/node/status_of_node.h actors/replication/actor_update.h
     actors/replication/replica_message.h actors/replication/stalled_shard.h
-    actors/shard/local_shard.h actors/shard/tally.h actors/state/actor_books.h
+    actors/shard/serving_shard.h actors/shard/tally.h actors/state/actor_books.h
     actors/state/actor_rows.h actors/state/restored_rows.h actors/worker/local_shards.h
     actors/worker/top_entry.h actors/worker/worker.h actors/worker/worker_extension.h
     actors/worker/worker_self.h membership/cluster.codec.h membership/map/balance.h

@@ -114,7 +114,7 @@ class Topics final : public Module, public RestoredRows {
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   void AddMethods(FrameworkMethods& methods) const override;
-  std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
+  std::shared_ptr<ShardPart> StartShard(ModuleShard& shard) const override;
   std::string RestoredHead(std::string_view row) const override;
 };
 

@@ -53,7 +53,7 @@ class Presence final : public Module, public RestoredRows {
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   void AddMethods(FrameworkMethods& methods) const override;
-  std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
+  std::shared_ptr<ShardPart> StartShard(ModuleShard& shard) const override;
   bool lists_actors() const override { return true; }
   std::string RestoredHead(std::string_view row) const override;
 

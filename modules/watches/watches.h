@@ -77,7 +77,7 @@ class Watches final : public Module {
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   void AddMethods(FrameworkMethods& methods) const override;
-  std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
+  std::shared_ptr<ShardPart> StartShard(ModuleShard& shard) const override;
   bool lists_actors() const override { return true; }
 };
 

@@ -49,7 +49,7 @@ class SomeAnswers {
   size_t changes_ = 0;
 };
 
-// Holds the answers of a test's calls as LocalShard does.
+// Holds the answers of a test's calls as ShardCommits does.
 using HoldToken = uint64_t;
 class HeldTokens {
  public:

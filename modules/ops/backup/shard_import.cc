@@ -60,18 +60,18 @@ std::string WhyRefused(const WorkerSelf& self, const ActorStore& store, const Ac
 }
 
 // Returns false if it has sent the call back.
-bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
+bool ImportActors(const WorkerSelf& self, ServingShard& shard, InboundCall& call,
                   wire::ImportRequest::Reader request, wire::ImportAnswer::Builder out) {
   const auto images = ImagesOf(request);
   KJ_REQUIRE(images.has_value(), "an actor of the backup is malformed");
-  const ActorStore& store = shard.replica().store();
+  const ActorStore& store = shard.commits.store();
   std::vector<ActorUpdate> accepted;
   std::map<ActorId, std::string> refused;
   bool active = false;
   std::deque<std::string> heads;
   for (ActorUpdate image : *images) {
     const ActorId owner(OwnerOf(image.actor));
-    KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
+    KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.id(),
                "an actor of the backup is for another shard");
     const RestoredRows* module = RestorerOf(image, self.registry);
     if (module != nullptr && !IsStoredAlready(store, image, request))
@@ -92,7 +92,7 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   for (const ActorUpdate& image : accepted) {
     const StoredActor stored{.state = std::make_shared<const std::string>(image.state),
                              .books = RecycledString(image.books)};
-    shard.Store(ActorId(image.actor), &stored);
+    shard.commits.Store(ActorId(image.actor), &stored);
   }
   auto list = out.initRefused(static_cast<unsigned>(refused.size()));
   for (unsigned i = 0; const auto& [actor, why] : refused) {
@@ -102,7 +102,7 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   return true;
 }
 
-void ImportLetters(absl::Time now, LocalShard& shard, wire::ImportRequest::Letters::Reader in) {
+void ImportLetters(absl::Time now, ServingShard& shard, wire::ImportRequest::Letters::Reader in) {
   for (const auto numbered : in.getList()) {
     const auto chars = numbered.getBytes().asChars();
     std::string_view bytes(chars.begin(), chars.size());
@@ -124,10 +124,10 @@ std::vector<IdRange> ReplacedActors(const Registry& registry) {
 }
 
 // May count too many, such as actors that were erased just now, but not too few.
-uint64_t CountLiveActors(const WorkerSelf& self, const LocalShard& shard) {
-  uint64_t count = shard.stored_actors();
+uint64_t CountLiveActors(const WorkerSelf& self, const ServingShard& shard) {
+  uint64_t count = CountActors(shard.commits.store());
   for (const IdRange& range : ReplacedActors(self.registry)) {
-    shard.replica().store().Scan(range, [&count](const ActorId&, const StoredActor& stored) {
+    shard.commits.store().Scan(range, [&count](const ActorId&, const StoredActor& stored) {
       count -= count > 0 && !stored.tombstone();
       return true;
     });
@@ -136,7 +136,7 @@ uint64_t CountLiveActors(const WorkerSelf& self, const LocalShard& shard) {
 }
 
 // The entries that the request names are in the store.
-void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
+void AnswerImport(const WorkerSelf& self, ServingShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ImportRequest>();
   const std::string_view restoration = self.map->MemoOf(Restoration::kMemoKey);
@@ -153,23 +153,22 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
                                  TextOf(request.getSetRestoration())});
   }
   const bool adds = request.isActors() || request.isLetters();
-  if ((adds || request.isComplete()) && !shard.closed()) {
-    return call->Finish(
-        Disconnected(absl::StrCat("shard ", shard.replica().shard(),
-                                  " was opened or lost during the restore: run it again")));
+  if ((adds || request.isComplete()) && !shard.phase().closed) {
+    return call->Finish(Disconnected(absl::StrCat(
+        "shard ", shard.id(), " was opened or lost during the restore: run it again")));
   }
   // A backup of a cluster that was full must fit into a cluster of the same size.
-  if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); adds && !why.empty())
+  if (const std::string why = shard.space.WhyNoMemory(MemoryLevel::kOverfull); adds && !why.empty())
     return call->Finish(Overloaded(why, ErrorCode::kMemoryFull));
   if (request.isComplete() && request.getBackup() != 0) {
     const StoredActor row{.state = std::make_shared<const std::string>()};
-    shard.Store(RowOfRestore(request.getBackup()), &row);
+    shard.commits.Store(RowOfRestore(request.getBackup()), &row);
   }
   if (request.isRecordBackup()) {
     auto seconds = std::make_shared<std::string>();
     AppendFlat(request.getRecordBackup(), *seconds);
     const StoredActor row{.state = std::move(seconds)};
-    shard.Store(RowOfLastBackup(), &row);
+    shard.commits.Store(RowOfLastBackup(), &row);
   }
   if (request.isWriteNote() || request.isComplete()) {
     const std::string note =
@@ -180,8 +179,8 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
   auto out = message.initRoot<wire::ImportAnswer>();
   out.setNote(shard.restore_note().c_str());
   out.setRestoration(DataOf(restoration));
-  out.setNowMs(absl::ToUnixMillis(shard.WallNow()));
-  out.setWasRestored(shard.replica().store().Has(RowOfRestore(request.getBackup())));
+  out.setNowMs(absl::ToUnixMillis(shard.worker.WallNow()));
+  out.setWasRestored(shard.commits.store().Has(RowOfRestore(request.getBackup())));
   if (request.isCountActors()) out.setActors(CountLiveActors(self, shard));
   if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;
   if (request.isLetters()) ImportLetters(self.Now(), shard, request.getLetters());
@@ -190,12 +189,12 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
     if (!command.ok()) return call->Finish(Failed(std::string(command.status().message())));
     self.control.Propose(*std::move(command));
   }
-  shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
+  shard.commits.AnswerWhenAllIsSafe(kj::mv(call), Payload::Of(message));
 }
 
 }  // namespace
 
-void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
+void Import(const WorkerSelf& self, ServingShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ImportRequest>();
   const Updates images = ImagesOf(request).value_or(Updates());
@@ -205,7 +204,7 @@ void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& cal
     read.ranges.push_back(IdRange::Only(image.actor));
     if (image.actor.type == kRowType) read.ranges.push_back(IdRange::Only(OwnerOf(image.actor)));
   }
-  shard.Read(std::move(read), [&self, &shard, call = kj::mv(call)](const ActorId&) mutable {
+  shard.cold.Read(std::move(read), [&self, &shard, call = kj::mv(call)](const ActorId&) mutable {
     FailIfMalformed(call, [&] { AnswerImport(self, shard, call); });
   });
 }

@@ -4,13 +4,13 @@
 #pragma once
 
 #include "absl/time/time.h"
-#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/shard/serving_shard.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
-void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call);
+void Import(const WorkerSelf& self, ServingShard& shard, kj::Own<InboundCall>& call);
 
 // The row in which each shard keeps when the last backup was made. It is replicated and on disk
 // like an actor, so the time outlives the nodes. Backups leave it out.

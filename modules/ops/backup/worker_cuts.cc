@@ -63,7 +63,7 @@ Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId en
 
 }  // namespace
 
-void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
+void WorkerCuts::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ExportRequest>();
   const uint64_t id = request.getCut();
@@ -72,19 +72,19 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   out.setMapVersion(self_.map_version());
   out.setFormatLevel(self_.map->format_level);
   out.setRestoration(DataOf(self_.map->MemoOf(Restoration::kMemoKey)));
-  out.setNowMs(absl::ToUnixMillis(shard.WallNow()));
+  out.setNowMs(absl::ToUnixMillis(shard.worker.WallNow()));
   switch (request.which()) {
     case wire::ExportRequest::PREPARE:
-      if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));
-      if (shard.replica().store().Has(RowOfLosses())) {
+      if (shard.phase().closed) return call->Finish(Failed(WhyClosed(shard.id())));
+      if (shard.commits.store().Has(RowOfLosses())) {
         return call->Finish(Failed(absl::StrCat(
-            "shard ", shard.replica().shard(),
+            "shard ", shard.id(),
             " has records that are damaged on all replicas: run `troupe salvage` first")));
       }
       ListMemoryOnlyTypes(self_.registry, out);
       out.setNode(self_.introduction.boot);
       out.setWorker(static_cast<uint32_t>(self_.options.index));
-      return shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
+      return shard.commits.AnswerWhenAllIsSafe(kj::mv(call), Payload::Of(message));
     case wire::ExportRequest::HOLD:
       if (!cuts_.contains(id)) Hold(id, absl::Milliseconds(request.getHold()));
       ListShards(cuts_.at(id), out);
@@ -120,7 +120,8 @@ void WorkerCuts::Hold(uint64_t id, absl::Duration limit) {
   Cut& cut = cuts_[id];
   cut.used = self_.Now();
   for (const auto& shard : local_shards_.all()) {
-    if (shard == nullptr || !shard->runs_actors() || shard->closed()) continue;
+    if (shard == nullptr || shard->serving() == nullptr || shard->serving()->phase().closed)
+      continue;
     ShardReplica& replica = shard->replica();
     cut.shards[replica.shard()] = {replica.HoldBack(), replica.view().entry.lineage};
   }
@@ -153,29 +154,29 @@ void WorkerCuts::ListShards(const Cut& cut, wire::ExportAnswer::Builder out) con
 
 // A page is answered like a read. That proves that the cut is safe, and that no other replica was
 // the primary meanwhile.
-void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
+void WorkerCuts::AnswerPage(ServingShard& shard, wire::ExportRequest::Reader request,
                             kj::Own<InboundCall>& call) {
-  const ShardId id = shard.replica().shard();
+  const ShardId id = shard.id();
   const auto cut = cuts_.find(request.getCut());
   if (cut == cuts_.end() || !cut->second.shards.contains(id) ||
-      shard.replica().epoch() != request.getPage().getEpoch()) {
+      shard.commits.epoch() != request.getPage().getEpoch()) {
     return call->Finish(CutIsGone(id));
   }
   const ActorId first = codec::ReadOrThrow<ActorId>(request.getPage().getFirst());
   const auto& view = cut->second.shards.at(id).view;
   view->ForgetBefore(first);
   if (view->disk() == nullptr) {
-    return shard.AnswerRead(kj::mv(call), PageOf(shard.replica().store(), *view, IdRange().end),
-                            view->batch());
+    return shard.commits.AnswerRead(
+        kj::mv(call), PageOf(shard.commits.store(), *view, IdRange().end), view->batch());
   }
   auto answer = [&shard, id, view, call = kj::mv(call)](const ReadImages& read) mutable {
     if (read.snapshot_lost) return call->Finish(CutIsGone(id));
-    shard.AnswerRead(kj::mv(call),
-                     PageOf(ActorStore({}, read.images), *view, read.rest.value_or(IdRange().end)),
-                     view->batch());
+    shard.commits.AnswerRead(
+        kj::mv(call), PageOf(ActorStore({}, read.images), *view, read.rest.value_or(IdRange().end)),
+        view->batch());
   };
-  shard.ReadSnapshot({.ranges = {{first}}, .bytes_max = kChunkBytes, .snapshot = view->disk()},
-                     kj::mv(answer));
+  shard.cold.ReadImagesOf({.ranges = {{first}}, .bytes_max = kChunkBytes, .snapshot = view->disk()},
+                          kj::mv(answer));
 }
 
 void WorkerCuts::ForgetUnused(absl::Time now) {

@@ -17,7 +17,7 @@ class WorkerCuts {
   WorkerCuts(const WorkerSelf& self, LocalShards& local_shards)
       : self_(self), local_shards_(local_shards) {}
 
-  void Answer(LocalShard& shard, kj::Own<InboundCall>& call);
+  void Answer(ServingShard& shard, kj::Own<InboundCall>& call);
   void ForgetUnused(absl::Time now);
 
  private:
@@ -35,7 +35,7 @@ class WorkerCuts {
   void EndHold();
   LocalShard* FindInEpoch(ShardId shard, const Shard& cut) const;
   void ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const;
-  void AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
+  void AnswerPage(ServingShard& shard, wire::ExportRequest::Reader request,
                   kj::Own<InboundCall>& call);
 
   const WorkerSelf& self_;

@@ -60,7 +60,7 @@ class OpsOfWorker final : public WorkerExtension {
         tracer_(self_.host.clock()) {}
 
  private:
-  void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
+  void OnShardCall(ServingShard& shard, kj::Own<InboundCall>& offered) override {
     auto call = kj::mv(offered);
     if (call->header().method_id == kExportMethod)
       return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
@@ -68,7 +68,7 @@ class OpsOfWorker final : public WorkerExtension {
       return FailIfMalformed(call, [&] { Import(self_, shard, call); });
     FailIfMalformed(call, [&] { AnswerTrace(shard, call); });
   }
-  void AnswerTrace(LocalShard& shard, kj::Own<InboundCall>& call) {
+  void AnswerTrace(ServingShard& shard, kj::Own<InboundCall>& call) {
     const MessageIn<wire::TraceRequest> request(call->params().bytes());
     if (request->hasWaits()) return AnswerWaits(shard, *self_.map, request->getWaits(), call);
     self_.tracer = this;

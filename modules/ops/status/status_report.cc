@@ -121,7 +121,7 @@ void CountShards(const ClusterState& map, StatusReport& report) {
   }
 }
 
-// Follows LocalShard::WhyDisksAreLow().
+// Follows ShardSpace::WhyDisksAreLow().
 void CountShardsOutOfDisk(const ClusterState& map, StatusReport& report) {
   ReplicaSet low;
   for (const NodeRow& row : report.nodes) {

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/shard/serving_shard.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/trace.codec.h"
 #include "troupe/runtime/printable.h"
@@ -54,7 +54,7 @@ kj::Promise<ClusterWaits> AskForWaits(Client& client, wire::WaitsRequest::Action
   });
 }
 
-void AnswerWaits(LocalShard& shard, const ClusterState& map, wire::WaitsRequest::Reader request,
+void AnswerWaits(ServingShard& shard, const ClusterState& map, wire::WaitsRequest::Reader request,
                  kj::Own<InboundCall>& call) {
   using Action = wire::WaitsRequest::Action;
   const Action action = request.getAction();
@@ -86,7 +86,7 @@ void AnswerWaits(LocalShard& shard, const ClusterState& map, wire::WaitsRequest:
         action == Action::DROP_CALLS ? actor->DropTold(dropped) : actor->CountTold();
     entries.push_back({std::move(name), count, "in its mailbox"});
   }
-  shard.AnswerWhenSafe(kj::mv(call), EncodeWaits(entries));
+  shard.commits.AnswerWhenAllIsSafe(kj::mv(call), EncodeWaits(entries));
 }
 
 }  // namespace troupe

@@ -16,7 +16,7 @@
 
 namespace troupe {
 
-class LocalShard;
+class ServingShard;
 
 // One shard lists at most so many entries, so that its answer fits into a frame.
 inline constexpr size_t kWaitsListedMax = 256;
@@ -36,7 +36,7 @@ struct ClusterWaits {
 kj::Promise<ClusterWaits> AskForWaits(Client& client, wire::WaitsRequest::Action action,
                                       std::string actors);
 
-void AnswerWaits(LocalShard& shard, const ClusterState& map, wire::WaitsRequest::Reader request,
+void AnswerWaits(ServingShard& shard, const ClusterState& map, wire::WaitsRequest::Reader request,
                  kj::Own<InboundCall>& call);
 
 }  // namespace troupe

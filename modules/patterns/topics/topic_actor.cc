@@ -94,7 +94,7 @@ void Topic::Deliver() {
 bool Topic::Shrink(size_t most) {
   TopicPart& topic = TopicPart::Of(context());
   TopicLog log = topic.log();
-  const bool has_memory = topic.actor.self.shard.WhyNoMemory(MemoryLevel::kLow).empty();
+  const bool has_memory = topic.actor.self.shard.space.WhyNoMemory(MemoryLevel::kLow).empty();
   log.Shrink(topic.subscribers().needed(), options_.lasting_bytes,
              has_memory ? context().Now() - options_.burst_age : absl::InfiniteFuture(), most);
   return log.bytes() > options_.lasting_bytes;

@@ -106,7 +106,7 @@ class TopicTelling {
     if (congestion.empty()) return false;
     const ShardId shard = ShardOf(to, self_.worker.map());
     return congestion.Has(Congestion::OfShard(shard)) ||
-           congestion.Has(Congestion::OfChannel(self_.shard.shard_id(), shard));
+           congestion.Has(Congestion::OfChannel(self_.shard.id(), shard));
   }
 
   void TellNext(TopicSubscriber& to, const TopicSubscribers::Who& who) {

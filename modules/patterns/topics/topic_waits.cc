@@ -68,7 +68,7 @@ class TopicWaits final : public ShardPart {
     std::map<std::pair<uint64_t, uint64_t>, kj::ForkedPromise<Payload>> reads;
   };
 
-  absl::Time Now() { return shard_.host().clock().Now(); }
+  absl::Time Now() { return shard_.host.clock().Now(); }
 
   kj::Promise<Payload> Begin(const InboundCall& call) {
     const ActorId& topic = call.header().actor;
@@ -80,7 +80,7 @@ class TopicWaits final : public ShardPart {
       Cancel(topic.key, in.getReader());
       return EmptyResults();
     }
-    if (shard_.worker().router().nearly_full())
+    if (shard_.worker.router().nearly_full())
       return Overloaded("too many calls are unanswered; read the topic again later");
     return Serve(call, {in.getLog(), in.getFrom()}, in.getReader()).AsPromise();
   }
@@ -128,8 +128,7 @@ class TopicWaits final : public ShardPart {
     if (waiter.has_news) return kj::READY_NOW;
     auto woken = kj::newPromiseAndFulfiller<void>();
     waiter.sleep = kj::mv(woken.fulfiller);
-    return woken.promise.exclusiveJoin(
-        shard_.host().timer().afterDelay(ToKj(waiter.until - Now())));
+    return woken.promise.exclusiveJoin(shard_.host.timer().afterDelay(ToKj(waiter.until - Now())));
   }
 
   kj::Promise<Payload> ReadFor(const InboundCall& call, TopicPlace place) {
@@ -159,12 +158,12 @@ class TopicWaits final : public ShardPart {
   }
 
   ActivationShard& shard_;
-  const Authorizer* const authorizer_ = AuthorizerOf(shard_.worker().registry());
+  const Authorizer* const authorizer_ = AuthorizerOf(shard_.worker.registry());
   // Two callers, so that a flood of clients delays no push.
-  Router::Caller for_clients_{shard_.worker().router()};
-  Router::Caller for_nodes_{shard_.worker().router()};
+  Router::Caller for_clients_{shard_.worker.router()};
+  Router::Caller for_nodes_{shard_.worker.router()};
   std::map<std::string, Awaited> topics_;
-  Tasks tasks_{shard_.host().log(), "a read of a topic could not be answered"};
+  Tasks tasks_{shard_.host.log(), "a read of a topic could not be answered"};
 };
 
 }  // namespace

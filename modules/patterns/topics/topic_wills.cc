@@ -8,7 +8,7 @@ namespace troupe {
 namespace {
 
 bool TopicLeavesWills(const ActorParts& topic) {
-  return Will::IsNeeded(topic.self.worker.map(), topic.self.shard.shard_id());
+  return Will::IsNeeded(topic.self.worker.map(), topic.self.shard.id());
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ std::unique_ptr<NodeExtension> Topics::Extend(NodeSelf&) const {
   return std::make_unique<TopicTroubles>();
 }
 
-std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
-  if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
+std::shared_ptr<ShardPart> Topics::StartShard(ModuleShard& shard) const {
+  if (shard.worker.registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
   return MakeTopicWaits(shard);
 }
 

@@ -106,7 +106,7 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
                                    " users in the last minute; join it later"));
   }
   if (auto why = WhyOverStorageQuota(actor_.self, MetadataOfUser(user))) return why;
-  const std::string why = actor_.self.shard.WhyNoMemory(MemoryLevel::kFull);
+  const std::string why = actor_.self.shard.space.WhyNoMemory(MemoryLevel::kFull);
   if (why.empty()) return std::nullopt;
   return Overloaded(why, ErrorCode::kMemoryFull);
 }
@@ -223,7 +223,7 @@ std::unique_ptr<ActorPart> Presence::MakePart(ActorAccess& actor) const {
   return std::make_unique<presence::PresencePart>(ActorParts::Of(actor), grace_, users_max_);
 }
 
-std::shared_ptr<ShardPart> Presence::StartShard(ActivationShard& shard) const {
+std::shared_ptr<ShardPart> Presence::StartShard(ModuleShard& shard) const {
   return std::make_shared<ShardWatches>(shard, kTable, [](const std::string& row) {
     return presence::LivingNodes(presence::DecodeHead(row));
   });

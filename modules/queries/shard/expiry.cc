@@ -41,7 +41,7 @@ void Expiry::Tick(absl::Time now) {
     next = absl::InfiniteFuture();
     const ActorType& type = *self_.registry.Find(entry.first);
     const absl::Time again = now + std::min(*type.options.expire_after / 16, absl::Minutes(10));
-    const auto step = [this, &type](LocalShard& shard, const ActorId& from) {
+    const auto step = [this, &type](ServingShard& shard, const ActorId& from) {
       return Step(type, shard, from);
     };
     self_.tasks.add(kj::evalNow([&] { return WalkShards(self_.host.timer(), local_shards_, step); })
@@ -53,20 +53,21 @@ void Expiry::Tick(absl::Time now) {
   }
 }
 
-kj::Promise<std::optional<ActorId>> Expiry::Step(const ActorType& type, LocalShard& shard,
+kj::Promise<std::optional<ActorId>> Expiry::Step(const ActorType& type, ServingShard& shard,
                                                  const ActorId& from) {
   const IdRange rest{{type.id, from.key}, {type.id + 1, ""}};
   auto next = kj::newPromiseAndFulfiller<std::optional<ActorId>>();
-  shard.Read({{rest}, kReadBytesAtOnce}, [this, &type, &shard, rest, walk = kj::mv(next.fulfiller)](
-                                             const ActorId& end) mutable {
-    walk->fulfill(Expire(type, shard, {rest.first, std::min(end, rest.end)}));
-  });
+  shard.cold.Read(
+      {{rest}, kReadBytesAtOnce},
+      [this, &type, &shard, rest, walk = kj::mv(next.fulfiller)](const ActorId& end) mutable {
+        walk->fulfill(Expire(type, shard, {rest.first, std::min(end, rest.end)}));
+      });
   // The shard has stopped serving.
   return next.promise.catch_([](kj::Exception&&) { return std::optional<ActorId>(); });
 }
 
 // Returns where to go on.
-std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
+std::optional<ActorId> Expiry::Expire(const ActorType& type, ServingShard& shard,
                                       const IdRange& range) {
   if (!shard.MayChange() || !ClusterClock::Of(self_.host).MayExpire()) return std::nullopt;
   // The stored time of the last call may be too early by the pause between walks, a sixteenth, and
@@ -74,13 +75,13 @@ std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
   WriteGaps& gaps = gaps_.at(type.id);
   const absl::Time last_use_unstored = gaps.LastEnd(shard);
   const absl::Time too_old =
-      shard.WallNow() - *type.options.expire_after * 9 / 8 - gaps.tolerated();
+      shard.worker.WallNow() - *type.options.expire_after * 9 / 8 - gaps.tolerated();
   const Restoration restoration = Restoration::Of(*self_.map);
   std::optional<ActorId> next;
   if (range.end.type == type.id) next = range.end;
   std::vector<ActorId> expired, undated;
   size_t looked_at = 0;
-  shard.replica().store().Scan(range, [&](const ActorId& id, const StoredActor& stored) {
+  shard.commits.store().Scan(range, [&](const ActorId& id, const StoredActor& stored) {
     if (++looked_at > kScannedAtOnce || expired.size() + undated.size() == kExpiredAtOnce) {
       next = id;
       return false;
@@ -97,7 +98,7 @@ std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
     return true;
   });
   for (const ActorId& id : expired) {
-    if (!shard.IsInUse(id)) shard.Activate(id, [](Activation& actor) { actor.Expire(); });
+    if (!shard.cold.IsInUse(id)) shard.Activate(id, [](Activation& actor) { actor.Expire(); });
   }
   // These were stored before their type had this value of the option. Their time begins now.
   for (const ActorId& id : undated)

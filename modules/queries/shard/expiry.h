@@ -20,9 +20,9 @@ class Expiry {
   void Tick(absl::Time now);
 
  private:
-  kj::Promise<std::optional<ActorId>> Step(const ActorType& type, LocalShard& shard,
+  kj::Promise<std::optional<ActorId>> Step(const ActorType& type, ServingShard& shard,
                                            const ActorId& from);
-  std::optional<ActorId> Expire(const ActorType& type, LocalShard& shard, const IdRange& range);
+  std::optional<ActorId> Expire(const ActorType& type, ServingShard& shard, const IdRange& range);
 
   WorkerSelf& self_;
   LocalShards& local_shards_;

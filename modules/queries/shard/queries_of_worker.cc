@@ -17,8 +17,8 @@ class QueriesOfWorker final : public WorkerExtension {
       : scans_(worker), expiry_(worker.self, worker.local_shards), top_(worker) {}
 
  private:
-  void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& call) override {
-    scans_.Add(shard.replica().shard(), kj::mv(call));
+  void OnShardCall(ServingShard& shard, kj::Own<InboundCall>& call) override {
+    scans_.Add(shard.id(), kj::mv(call));
   }
   void Tick(absl::Time now) override {
     expiry_.Tick(now);

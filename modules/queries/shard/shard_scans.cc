@@ -113,20 +113,20 @@ Payload Scan(const ActorStore& store, const ActorType& type, const Registry& reg
   return Payload::Of(message);
 }
 
-void AnswerScan(LocalShard& shard, const ActorType& type, const Registry& registry,
+void AnswerScan(ServingShard& shard, const ActorType& type, const Registry& registry,
                 const ActorId& end, size_t steps, kj::Own<InboundCall> call) {
   Payload answer;
   Version newest;
   call->NoteBegin();
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  capnp::FlatArrayMessageReader reader(call->params().words());
-                 answer = Scan(shard.replica().store(), type, registry,
+                 answer = Scan(shard.commits.store(), type, registry,
                                reader.getRoot<wire::ScanRequest>(), end, steps, newest);
                })) {
     return call->Finish(Failed(Words(*e)));
   }
   call->NoteEnd();
-  shard.AnswerRead(kj::mv(call), std::move(answer), newest);
+  shard.commits.AnswerRead(kj::mv(call), std::move(answer), newest);
 }
 
 }  // namespace
@@ -163,9 +163,9 @@ void ShardScans::RunSoon() {
 void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
   if (call->deadline() <= self_.Now())
     return call->Finish(Overloaded("the query has waited for others until its deadline"));
-  LocalShard* const shard = local_shards_.Find(id);
-  if (shard == nullptr || !shard->takes_calls() ||
-      !shard->replica().Admit(CallKind::kReadOnly).ok())
+  ServingShard* const shard = local_shards_.FindServing(id);
+  if (shard == nullptr || !shard->phase().takes_calls() ||
+      !shard->commits.replica().Admit(CallKind::kReadOnly).ok())
     return call->Finish(Moved{self_.map_version(), absl::StrCat("shard ", id, " is moving")});
   const ActorType& type = *self_.registry.Find(call->header().actor.type);
   IdRange range;
@@ -180,11 +180,11 @@ void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
                })) {
     return call->Finish(Failed(Words(*e)));
   }
-  shard->Read({{range}, steps * kReadBytesAtOnce},
-              [shard, &type, &registry = self_.registry, steps,
-               call = kj::mv(call)](const ActorId& end) mutable {
-                AnswerScan(*shard, type, registry, end, steps, kj::mv(call));
-              });
+  shard->cold.Read({{range}, steps * kReadBytesAtOnce},
+                   [shard, &type, &registry = self_.registry, steps,
+                    call = kj::mv(call)](const ActorId& end) mutable {
+                     AnswerScan(*shard, type, registry, end, steps, kj::mv(call));
+                   });
 }
 
 }  // namespace troupe

@@ -73,7 +73,9 @@ void TopActors::Tick(absl::Time now) {
   if (now < next_walk_) return;
   if (now > asked_ + kTopWindow) return largest_.clear();  // They would grow old.
   next_walk_ = absl::InfiniteFuture();
-  const auto step = [this](LocalShard& shard, const ActorId& from) { return Measure(shard, from); };
+  const auto step = [this](ServingShard& shard, const ActorId& from) {
+    return Measure(shard, from);
+  };
   self_.tasks.add(WalkShards(self_.host.timer(), local_shards_, step).then([this, now] {
     largest_ = std::exchange(measured_, {});
     row_bytes_.clear();
@@ -82,11 +84,11 @@ void TopActors::Tick(absl::Time now) {
 }
 
 // The rows come first, because the ids of all types are higher.
-std::optional<ActorId> TopActors::Measure(LocalShard& shard, const ActorId& from) {
+std::optional<ActorId> TopActors::Measure(ServingShard& shard, const ActorId& from) {
   if (from.type == 0) row_bytes_.clear();
   std::optional<ActorId> next;
   size_t looked_at = 0;
-  shard.replica().store().Scan({from}, [&](const ActorId& id, const StoredActor& stored) {
+  shard.commits.store().Scan({from}, [&](const ActorId& id, const StoredActor& stored) {
     if (++looked_at > kScannedAtOnce) {
       next = id;
       return false;

@@ -29,7 +29,7 @@ class TopActors {
  private:
   void Sample(const ActorId& actor);
   void EndWindow(absl::Time now);
-  std::optional<ActorId> Measure(LocalShard& shard, const ActorId& from);
+  std::optional<ActorId> Measure(ServingShard& shard, const ActorId& from);
 
   WorkerSelf& self_;
   LocalShards& local_shards_;

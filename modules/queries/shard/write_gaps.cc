@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "troupe/membership/map/restoration.h"
+
 namespace troupe {
 namespace {
 
@@ -16,24 +18,24 @@ void WriteGaps::Tick(absl::Time now, const ClusterState& map, const LocalShards&
   const size_t role = map.RoleOfType(type_);
   const ShardId first = map.FirstShardOf(role);
   for (ShardId id = first; id < first + map.roles[role].shards; ++id) {
-    LocalShard* const shard = shards.Find(id);
+    ServingShard* const shard = shards.FindServing(id);
     if (shard != nullptr && shard->MayChange()) {
       LastEnd(*shard);
     } else if (const auto seen = seen_.find(id); seen != seen_.end()) {
       // The hold after a restore stops the clocks of all actors instead (Restoration::LastUse()).
-      seen->second.is_sure = shard != nullptr && shard->cluster_is_held;
+      seen->second.is_sure = shards.Find(id) != nullptr && Restoration::Of(map).held();
     }
   }
 }
 
 // The shard's mark has two times in milliseconds: when it was written, and the end of the last gap.
-absl::Time WriteGaps::LastEnd(LocalShard& shard) {
+absl::Time WriteGaps::LastEnd(ServingShard& shard) {
   ShardChannels& channels = shard.channels();
-  const absl::Time now = shard.WallNow();
+  const absl::Time now = shard.worker.WallNow();
   const LetterNumber mark = channels.ReadMark(type_);
   const absl::Time noted = absl::FromUnixMillis(static_cast<int64_t>(mark.epoch));
   const absl::Time noted_end = absl::FromUnixMillis(static_cast<int64_t>(mark.seq));
-  Seen& seen = seen_[shard.replica().shard()];
+  Seen& seen = seen_[shard.id()];
   if (seen.epoch != channels.epoch())
     seen = {.epoch = channels.epoch(), .writable = mark.epoch == 0 ? now : noted};
   const bool ends_gap = !seen.is_sure && now - seen.writable > tolerated();

@@ -24,7 +24,7 @@ class WriteGaps {
   absl::Duration tolerated() const { return life_ / 32; }
   void Tick(absl::Time now, const ClusterState& map, const LocalShards& shards);
   // Returns the end of the last gap, by the wall clock. The shard must be able to write.
-  absl::Time LastEnd(LocalShard& shard);
+  absl::Time LastEnd(ServingShard& shard);
 
  private:
   struct Seen {

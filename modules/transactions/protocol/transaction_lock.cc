@@ -209,7 +209,7 @@ void TransactionLock::CheckLock() const {
 void TransactionLock::OnTurn(const Claim& claim) {
   if (locked()) return CheckLock();
   ActorLock lock = StampOf(claim);
-  lock.grant = {self_.shard.lineage(), kept_.turn->number};
+  lock.grant = {self_.shard.commits.lineage(), kept_.turn->number};
   lock.limit = std::clamp(LatestEndOf(claim) - self_.Now(), absl::ZeroDuration(), lock.limit);
   MessageOut<wire::LockNote> note;
   note->setOwner(lock.owner);

@@ -52,7 +52,7 @@ std::shared_ptr<ActiveWatches> ShardWatches::Add(const ActorId& actor, WatchSnap
 // Notes what is watched. Returns true if the watcher must look at the map.
 bool ShardWatches::Note(const WatchSnapshot& lists) {
   if (lists == nullptr || lists->watched.empty()) return false;
-  const ClusterState& map = shard_.worker().map();
+  const ClusterState& map = shard_.worker.map();
   if (lists->cluster != map.cluster) return true;  // It was restored.
   bool ended = false;
   for (const Watched& watch : lists->watched) {
@@ -64,7 +64,7 @@ bool ShardWatches::Note(const WatchSnapshot& lists) {
 }
 
 void ShardWatches::OnMap() {
-  const ClusterState& map = shard_.worker().map();
+  const ClusterState& map = shard_.worker.map();
   if (std::erase_if(subjects_, [&map](const Subject& one) { return one.HasEnded(map); }) > 0) {
     must_search_ = true;
     for (ActiveWatches& active : *active_) {
@@ -79,12 +79,12 @@ void ShardWatches::OnMap() {
 void ShardWatches::Search() {
   if (searching_ || !std::exchange(must_search_, false)) return;
   searching_ = true;
-  if (shard_.store().partial()) {
+  if (shard_.commits.store().partial()) {
     next_page_ = ListedRows().first;
     return ReadPage();
   }
   std::vector<ActorId> actors;
-  shard_.store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
+  shard_.commits.store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
     if (BooksSummary::Of(stored.books).agenda.tables & SetOf(table_)) actors.push_back(actor);
   });
   std::ranges::sort(actors);
@@ -99,23 +99,23 @@ void ShardWatches::ReadPage() {
     if (end != ListedRows().end) next_page_ = end;
     std::vector<ActorId> actors;
     DiskRead rows;
-    shard_.store().Scan({from, end}, [&](const ActorId& listed, const StoredActor&) {
+    shard_.commits.store().Scan({from, end}, [&](const ActorId& listed, const StoredActor&) {
       rows.ranges.push_back(
           IdRange::Only(RowOfWatches(actors.emplace_back(OwnerOf(listed)), table_)));
       return true;
     });
-    shard_.Read(std::move(rows), [this, alive, actors](const ActorId&) {
+    shard_.cold.Read(std::move(rows), [this, alive, actors](const ActorId&) {
       if (!alive.expired()) Look(actors);
     });
   };
-  shard_.Read({{{from, ListedRows().end}}, kSearchedBytesAtOnce}, kj::mv(read_rows));
+  shard_.cold.Read({{{from, ListedRows().end}}, kSearchedBytesAtOnce}, kj::mv(read_rows));
 }
 
 // The store has their rows. One that is malformed is reported when its actor is activated.
 void ShardWatches::Look(const std::vector<ActorId>& actors) {
   for (const ActorId& actor : actors) {
     WatchSnapshot lists;
-    if (const StoredActor* row = shard_.store().Find(RowOfWatches(actor, table_)))
+    if (const StoredActor* row = shard_.commits.store().Find(RowOfWatches(actor, table_)))
       (void)kj::runCatchingExceptions([&] { lists = decode_(*row->state); });
     if (Note(lists)) found_.push_back(actor);
   }
@@ -130,7 +130,7 @@ void ShardWatches::NudgeFound() {
   }
   searching_ = !found_.empty() || next_page_;
   if (!searching_) return Search();
-  pauses_.add(shard_.host().timer().afterDelay(kSearchPause).then([this] {
+  pauses_.add(shard_.host.timer().afterDelay(kSearchPause).then([this] {
     found_.empty() ? ReadPage() : NudgeFound();
   }));
 }

@@ -35,7 +35,7 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
  public:
   // `decode` returns what an actor watches, given its head row of `table`.
   using Decode = WatchSnapshot (*)(const std::string& row);
-  ShardWatches(ActivationShard& shard, TableId table, Decode decode)
+  ShardWatches(ModuleShard& shard, TableId table, Decode decode)
       : shard_(shard), table_(table), decode_(decode) {}
   ~ShardWatches() noexcept override;
 
@@ -61,7 +61,7 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
   void Look(const std::vector<ActorId>& actors);
   void NudgeFound();
 
-  ActivationShard& shard_;
+  ModuleShard& shard_;
   const TableId table_;
   const Decode decode_;
   std::set<Subject> subjects_;  // Some may have no watcher any more.
@@ -71,7 +71,7 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
   bool searching_ = false;
   std::optional<ActorId> next_page_;  // Of the shard's index.
   std::deque<ActorId> found_;
-  Tasks pauses_{shard_.host().log(), "the search for watchers failed"};
+  Tasks pauses_{shard_.host.log(), "the search for watchers failed"};
   Deferred search_{[this] { Search(); }};
 };
 

@@ -209,7 +209,7 @@ void WatchPart::TellWatchers(Notice::Why why, const std::string& text) {
 void WatchPart::OnErase() {
   constexpr size_t kFewWatchers = 16;  // The notices of more take more memory than is freed.
   if (!row_.Get().empty() && row_.Get().snapshot()->watchers.size() > kFewWatchers) {
-    if (const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kFull); !why.empty())
+    if (const std::string why = self_.shard.space.WhyNoMemory(MemoryLevel::kFull); !why.empty())
       Throw(
           Overloaded(absl::StrCat(self_.Name(),
                                   " is not erased, because its many watchers need notices: ", why),
@@ -293,7 +293,7 @@ std::unique_ptr<ActorPart> Watches::MakePart(ActorAccess& actor) const {
   return std::make_unique<WatchPart>(ActorParts::Of(actor));
 }
 
-std::shared_ptr<ShardPart> Watches::StartShard(ActivationShard& shard) const {
+std::shared_ptr<ShardPart> Watches::StartShard(ModuleShard& shard) const {
   return std::make_shared<ShardWatches>(
       shard, kTable, [](const std::string& row) { return WatchTable::Decode(row).snapshot(); });
 }

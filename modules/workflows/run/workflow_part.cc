@@ -57,7 +57,7 @@ std::string NameOfWorkflow(const std::string& id) {
 // If the actor is only in memory, the shard of each waiter keeps an outcome for the case that the
 // actor is lost (C24).
 void LeaveWillForWaiter(ActorParts& actor, const Waiter& waiter) {
-  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.shard_id())) return;
+  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.id())) return;
   const kj::Exception lost =
       Failed("StateLost: the awaited workflow was lost with its shard, and may be half done",
              ErrorCode::kStateLost);
@@ -69,7 +69,7 @@ void LeaveWillForWaiter(ActorParts& actor, const Waiter& waiter) {
 }
 
 void RevokeWillForWaiter(ActorParts& actor, const Waiter& waiter) {
-  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.shard_id())) return;
+  if (!Will::IsNeeded(actor.self.worker.map(), actor.self.shard.id())) return;
   actor.kept.TellPart(waiter.actor, kWillMethod, Will{.name = HashedId(waiter.note).lo}.Encode());
 }
 
@@ -490,7 +490,7 @@ CallOutcome WorkflowPart::AddWaiter(const std::string& id, Record& record,
 Payload WorkflowPart::Handle(InboundCall& call) {
   if (call.header().method_id == kKeepDeadMethod) {
     const DeadCompensation dead = DeadCompensation::Decode(UnpackBytes(call.params()));
-    actor.self.shard.KeepDeadLetter(DeadLetterOfActor(actor.id(), dead));
+    actor.self.KeepDeadLetter(DeadLetterOfActor(actor.id(), dead));
   } else if (call.header().method_id == kResendMethod) {
     histories.RequireRoom();
     AddResendingWorkflow(histories, call.params(), host().RandomId(), Now());

@@ -1,4 +1,4 @@
-#include "troupe/actors/shard/deliveries.h"
+#include "troupe/actors/channels/deliveries.h"
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
@@ -52,7 +52,7 @@ bool IsOutsideOfShards(ActorView target) {
   return IsObserverKey(target.key) || IsPoolKey(target.key);
 }
 
-Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner)
+Deliveries::Deliveries(Host& host, ChannelWorker& worker, Owner& owner)
     : host_(host),
       worker_(worker),
       owner_(owner),

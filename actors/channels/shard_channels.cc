@@ -1,12 +1,10 @@
-#include "troupe/actors/shard/shard_channels.h"
+#include "troupe/actors/channels/shard_channels.h"
 
 #include <algorithm>
 #include <cstring>
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/activation.h"
-#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -42,15 +40,18 @@ bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
 
 }  // namespace
 
-ShardChannels::ShardChannels(Host& host, Owner& owner, Shard& shard)
+ShardChannels::ShardChannels(Host& host, ChannelWorker& worker, ShardCommits& commits,
+                             const ShardSpace& space, Owner& owner)
     : host_(host),
+      worker_(worker),
+      commits_(commits),
+      space_(space),
       owner_(owner),
-      shard_(shard),
       log_(id_, host.RandomId().lo),
-      outbox_(id_, lineage_, last_.epoch, log_, owner.parcels()),
+      outbox_(id_, lineage_, last_.epoch, log_, worker.parcels()),
       journals_(host, log_, *this),
-      clients_(host.clock(), log_, owner.quotas(), *this),
-      deliveries_(host, actors_, *this) {
+      clients_(host.clock(), log_, worker.quotas(), *this),
+      deliveries_(host, worker_, *this) {
   last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
 }
 
@@ -58,7 +59,7 @@ ShardChannels::ShardChannels(Host& host, Owner& owner, Shard& shard)
 // in-sync replicas to its own state (P3.9).
 void ShardChannels::Load(const ChannelLog::Segments& segments) {
   ChannelLog::Loaded loaded =
-      log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
+      log_.Load(segments, commits_.store().Find(segments.rbegin()->first)->written);
   Held safe;
   std::vector<HeldLetter*> lost;
   std::set<ShardId> receivers;
@@ -98,7 +99,7 @@ void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter)
   const LetterNumber taken = log_.TakenFrom(backup);
   log_.SetTaken(backup, {0, std::max(taken.seq, number)});
   MarkDirty();
-  shard_.next_batch.number = shard_.AskForBatch();
+  commits_.AskForAwaitedBatch();
   if (number <= taken.seq) return;
   if (letter.kind() == Letter::Kind::kAnswer) return Take(host_.clock().Now(), {}, letter);
   if (Wills::Concern(letter))
@@ -145,8 +146,8 @@ void ShardChannels::FailAsLost(HeldLetter& told) {
   if (reply.wanted()) Post(MakeReply(call, LostWithItsReceiver(told)));
   if (!reply.takes_errors()) {
     const std::string what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id);
-    dead_.Load(log_.Add(MakeDeadLetterOfLost(told, what, actors_.WallNow())));
-    owner_.OnToldCallFailed();
+    dead_.Load(log_.Add(MakeDeadLetterOfLost(told, what, worker_.WallNow())));
+    worker_.OnToldCallFailed();
     OnKept(what, Words(LostWithItsReceiver(told)));
   }
   log_.Remove(told);
@@ -169,7 +170,7 @@ void ShardChannels::CarryOutWills() {
 void ShardChannels::Post(Letter letter) {
   const ActorView target = letter.target();
   const HostedType* const type = map().FindType(target.type);
-  const bool known = type != nullptr || actors_.registry().Find(target.type);
+  const bool known = type != nullptr || worker_.registry().Find(target.type);
   has_strays_ |= !known;
   const bool stays =
       !known || IsOutsideOfShards(target) || (has_strays_ && deliveries_.HasLaneOf(letter));
@@ -191,7 +192,7 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
 
 void ShardChannels::MarkDirty() {
   if (std::exchange(dirty_, true)) return;
-  shard_.AskForBatch();
+  commits_.AskForBatch();
   TickAt(next_look_);
 }
 
@@ -214,8 +215,8 @@ void ShardChannels::OnSafe(uint64_t batch) {
 }
 
 void ShardChannels::Release(Held& held) {
-  for (const Parcel& confirmation : held.confirmations) owner_.parcels().Send(confirmation);
-  if (held.floor != LetterNumber()) owner_.floors().Raise(id_, log_.sender(), held.floor);
+  for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
+  if (held.floor != LetterNumber()) worker_.floors().Raise(id_, log_.sender(), held.floor);
   if (held.letters.empty()) return;
   const absl::Time now = host_.clock().Recent();
   while (!held.letters.empty()) {
@@ -238,9 +239,9 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will ask again.
   LetterNumber before = log_.TakenFrom(parcel.sender);
   if (before == LetterNumber() && !Mutated(kForgottenLetterTaken))
-    before = owner_.floors().Of(parcel.sender);
-  if (parcel.number > before) return (void)owner_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
-  const bool disks_full = !shard_.WhyNoRoom().empty();
+    before = worker_.floors().Of(parcel.sender);
+  if (parcel.number > before) return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+  const bool disks_full = !space_.WhyNoRoom().empty();
   LetterNumber taken = before;
   while (!body.empty()) {
     const Letter letter = Letter::Take(body);
@@ -280,7 +281,7 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
   if (letter.postmark().from == id_) call->ChangeHeader().local_epoch = last_.epoch;
   if (IsKeyed(letter) && !keyed_.Admit(*call)) return;
-  if (shard_.DeliverLetter(call)) return;
+  if (owner_.DeliverLetter(call)) return;
   if (!letter.told()) {
     return call->Finish(
         Failed(absl::StrCat(Describe(*call), " did not run: its type has changed its shards")));
@@ -291,17 +292,7 @@ void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
 
 std::string ShardChannels::Describe(const InboundCall& call) const {
   return absl::StrCat(call.method != nullptr ? call.method->name : "a call", " on ",
-                      actors_.NameOf(call.header().actor));
-}
-
-std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_id,
-                                      uint16_t method_id) const {
-  const ActorType* const type = actors_.registry().Find(callee.type);
-  const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
-  std::string name = method != nullptr ? method->name : absl::StrCat("method ", method_id);
-  if (interface_id == kActivationInterface)
-    name = actors_.registry().framework_methods().NameOf(method_id);
-  return absl::StrCat(name, " on ", actors_.NameOf(callee));
+                      worker_.NameOf(call.header().actor));
 }
 
 kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
@@ -316,7 +307,7 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
   // The client's connection was to the old primary, so this call has nobody to answer. The client
   // sends it again, and gets the stored answer.
   auto call = kj::heap<InboundCall>(cut.header, params, cut.deadline, [](CallOutcome&&) {});
-  if (const ActorType* type = actors_.registry().Find(cut.header.actor.type))
+  if (const ActorType* type = worker_.registry().Find(cut.header.actor.type))
     call->method = type->FindMethod(cut.header.interface_id, cut.header.method_id);
   if (!clients_.Reopen(*call)) return {};
   return call;
@@ -386,9 +377,9 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
     call.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
     return Post(Letter(call));
   }
-  owner_.OnToldCallFailed();
+  worker_.OnToldCallFailed();
   const Journal* const journal = journals_.FindWithEffects(letter);
-  DeadLetter dead{.at = actors_.WallNow(),
+  DeadLetter dead{.at = worker_.WallNow(),
                   .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
                   .error = Words(failure),
                   .effects = journal ? journal->DescribeEffects() : std::vector<std::string>()};
@@ -398,7 +389,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
                              {{"call", dead.what}, {"error", dead.error}});
   if (!MayBeMadeUp(letter, failure) && !Mutated(kDeadLetterDropped))
     return Keep(letter.postmark(), call, dead);
-  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+  if (const auto held_back = worker_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Warning("a one-way call is dropped: its callee does not exist or does not allow it",
                         {{"call", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
   }
@@ -406,7 +397,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
 
 bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure) const {
   const Letter::Content call = told.content();
-  const ActorType* const type = actors_.registry().Find(call.target.type);
+  const ActorType* const type = worker_.registry().Find(call.target.type);
   return type != nullptr && type->Declares(call.interface_id, call.method_id, failure);
 }
 
@@ -419,9 +410,9 @@ void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content
 }
 
 void ShardChannels::OnKept(const std::string& what, const std::string& error) {
-  owner_.OnNewDeadLetter();
+  worker_.OnNewDeadLetter();
   MarkDirty();
-  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+  if (const auto held_back = worker_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Error("a dead letter is kept: see `troupe dead-letters`",
                       {{"what", what}, {"error", error}, {"not_logged", *held_back}});
   }
@@ -432,7 +423,7 @@ void ShardChannels::KeepDeadLetter(DeadLetter dead) {
     dead.params = {};
     if (dead.effects.empty()) dead.effects = {"none, but the call is too large to be kept"};
   }
-  dead.at = actors_.WallNow();
+  dead.at = worker_.WallNow();
   const Letter::Content call{.target = dead.actor,
                              .interface_id = dead.interface_id,
                              .method_id = dead.method_id,
@@ -444,7 +435,7 @@ void ShardChannels::KeepDeadLetter(DeadLetter dead) {
 
 void ShardChannels::EraseDeadLetters(const ActorId& actor) {
   host_.log().Warning("dead letters are erased with their actor",
-                      {{"actor", actors_.NameOf(actor)}, {"count", dead_.DiscardAllOf(actor)}});
+                      {{"actor", worker_.NameOf(actor)}, {"count", dead_.DiscardAllOf(actor)}});
   MarkDirty();
 }
 
@@ -454,7 +445,7 @@ void ShardChannels::ForEachDeadLetter(
   for (Letter& retried : dead_.ForEach(visit)) Post(std::move(retried));
   if (dead_.size() == before) return;
   MarkDirty();
-  shard_.next_batch.number = shard_.AskForBatch();
+  commits_.AskForAwaitedBatch();
 }
 
 // ---- Time
@@ -462,7 +453,7 @@ void ShardChannels::ForEachDeadLetter(
 void ShardChannels::TickAt(absl::Time time) {
   if (time >= next_tick_) return;
   next_tick_ = time;
-  shard_.OnEarlierTick();
+  worker_.OnEarlierWork(id_);
 }
 
 void ShardChannels::OnMap() {
@@ -476,7 +467,7 @@ void ShardChannels::OnMap() {
 }
 
 void ShardChannels::Tick(absl::Time now) {
-  if (shard_.takes_calls() && !shard_.cluster_is_held) clients_.Expire(now);
+  if (owner_.ExpiresCalls()) clients_.Expire(now);
   // The shards of a worker begin together, but must not all write their logs at once.
   renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
   if (now >= renew_at_) {
@@ -502,8 +493,8 @@ void ShardChannels::Tick(absl::Time now) {
 // that batch tells the replicas which letters the outbox has discarded. Until then, a new primary
 // could still resend these letters.
 void ShardChannels::LookAtFloors(absl::Time now) {
-  floors_at_ = now + owner_.floors().every() * (64 + id_ % 17) / 64;  // Spread over ticks.
-  log_.ForgetTaken(owner_.floors());
+  floors_at_ = now + worker_.floors().every() * (64 + id_ % 17) / 64;  // Spread over ticks.
+  log_.ForgetTaken(worker_.floors());
   const LetterNumber floor = outbox_.Floor();
   if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;
   next_.floor = floor_ = floor;
@@ -514,17 +505,17 @@ void ShardChannels::LookForCongestion(absl::Time now) {
   next_look_ = now + kCongestionEvery;
   trouble_.clear();
   if (!has_letters()) return;
-  Congestion& congestion = actors_.congestion();
-  const bool has_memory = shard_.WhyNoMemory(MemoryLevel::kFull).empty();
+  Congestion& congestion = worker_.congestion();
+  const bool has_memory = space_.WhyNoMemory(MemoryLevel::kFull).empty();
   const size_t limit = has_memory ? kCongestedBytes : kCongestedBytesWithoutMemory;
   const size_t flood =
-      shard_.WhyNoMemory(MemoryLevel::kLow).empty() ? kFloodedBytes : kCongestedBytes;
+      space_.WhyNoMemory(MemoryLevel::kLow).empty() ? kFloodedBytes : kCongestedBytes;
   const auto note = [&](Congestion::Place place, size_t bytes) {
     congestion.Note(now, place);
     if (bytes >= flood) congestion.Note(now, Congestion::OfFlood(place));
   };
   if (const Letter* refused = deliveries_.FindRefused()) {
-    trouble_ = absl::StrCat("a call to ", actors_.NameOf(ActorId(refused->target())),
+    trouble_ = absl::StrCat("a call to ", worker_.NameOf(ActorId(refused->target())),
                             " is refused again and again: the log says why");
   }
   outbox_.ForEachWaiting([&](const Letter& oldest, size_t bytes, absl::Time progress) {
@@ -538,12 +529,12 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     congestion.Note(now, Congestion::OfShard(id_));
     trouble_ = absl::StrCat("memory is full, so one-way calls to shard ", id_, " are held back");
   }
-  const uint64_t memory = actors_.memory().budget().limit_bytes();
+  const uint64_t memory = worker_.memory().budget().limit_bytes();
   const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
     note(place, backlog.second);
     trouble_ = absl::StrCat(backlog.second >> 20, " MiB of one-way calls wait for ",
-                            actors_.NameOf(ActorId(backlog.first->target())),
+                            worker_.NameOf(ActorId(backlog.first->target())),
                             ", so new work that would add to them is refused or slowed down");
   }
 }

@@ -19,9 +19,9 @@
 #include <string>
 #include <vector>
 
-#include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/calls/long_turn.h"
 #include "troupe/actors/calls/router.h"
+#include "troupe/actors/channels/channel_worker.h"
 #include "troupe/actors/channels/held_letter.h"
 
 namespace troupe {
@@ -55,7 +55,7 @@ class Deliveries final : private TurnSlice::Waiter {
   };
 
   // All arguments outlive this object. It must outlive the calls that it makes.
-  Deliveries(Host& host, ActivationWorker& worker, Owner& owner);
+  Deliveries(Host& host, ChannelWorker& worker, Owner& owner);
 
   void Add(HeldLetter& letter);
   bool HasLaneOf(const Letter& letter) { return AllLanes().contains(letter.lane()); }
@@ -150,7 +150,7 @@ class Deliveries final : private TurnSlice::Waiter {
   void Pause(Lane& lane, const kj::Exception* error);
 
   Host& host_;
-  ActivationWorker& worker_;
+  ChannelWorker& worker_;
   Owner& owner_;
   // The letters that have arrived, but are in no lane yet. They are younger than all letters in
   // lanes. Awaited and urgent letters are in `pressing_`.

@@ -18,16 +18,20 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
-#include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/channels/channel_worker.h"
 #include "troupe/actors/channels/client_calls.h"
 #include "troupe/actors/channels/dead_letters.h"
+#include "troupe/actors/channels/deliveries.h"
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/channels/keyed_effects.h"
 #include "troupe/actors/channels/outbox.h"
 #include "troupe/actors/channels/wills.h"
-#include "troupe/actors/shard/deliveries.h"
-#include "troupe/actors/shard/keyed_effects.h"
+#include "troupe/actors/replication/shard_commits.h"
+#include "troupe/actors/replication/shard_space.h"
 
 namespace troupe {
+
+struct BegunTurn;
 
 class ShardChannels final : private Deliveries::Owner,
                             private Journals::Owner,
@@ -35,31 +39,20 @@ class ShardChannels final : private Deliveries::Owner,
  public:
   class Owner {
    public:
-    virtual ParcelSink& parcels() = 0;
-    virtual Floors& floors() = 0;
-    virtual AnswerQuotas& quotas() = 0;
-    virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
-    virtual void OnToldCallFailed() = 0;
-    virtual void OnNewDeadLetter() = 0;
-
-   protected:
-    ~Owner() = default;
-  };
-  class Shard : public ActivationShard {
-   public:
-    virtual void OnEarlierTick() = 0;      // next_tick() has become earlier.
-    virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
+    // Returns false while no retry could be answered, so that stored answers must not expire.
+    virtual bool ExpiresCalls() const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     virtual bool MayTell(ActorView target) const = 0;  // See Deliveries::Owner.
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
     virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
 
    protected:
-    ~Shard() = default;
+    ~Owner() = default;
   };
 
-  // The references outlive this object. It must outlive the calls that it gives to `shard`.
-  ShardChannels(Host& host, Owner& owner, Shard& shard);
+  // The references outlive this object. It must outlive the calls that it gives to `owner`.
+  ShardChannels(Host& host, ChannelWorker& worker, ShardCommits& commits, const ShardSpace& space,
+                Owner& owner);
   // Takes over the letters that an earlier primary has left in the store.
   void Load(const ChannelLog::Segments& segments);
   // Takes over a letter from a backup, as if an earlier primary had left it. Ignores the letter if
@@ -68,17 +61,19 @@ class ShardChannels final : private Deliveries::Owner,
   void Restore(SenderId backup, uint64_t number, HeldLetter letter);
   void Stop() { deliveries_.Stop(); }
 
-  // ---- For the actors: see ActivationShard.
+  // ---- For the actors
 
   void Post(Letter letter);
   Journals& journals() { return journals_; }
   ClientCalls& clients() { return clients_; }
   void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
-                    absl::Duration idempotency_ttl);
+                    absl::Duration idempotency_ttl);  // For a client's retry.
+  // Returns the call of a run that must be replayed. Returns null if the call is no longer stored,
+  // or is already on its way to the actor.
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
 
-  void KeepDeadLetter(DeadLetter dead);
+  void KeepDeadLetter(DeadLetter dead);  // Sets its id and its time.
   void EraseDeadLetters(const ActorId& actor);
 
   // For modules: see ChannelLog. The names below 2^32 are taken. A mark goes into the next batch.
@@ -124,21 +119,23 @@ class ShardChannels final : private Deliveries::Owner,
     LetterNumber floor = {};
   };
 
-  void DeliverSoon() override { owner_.DeliverSoon(id_); }
+  void DeliverSoon() override { worker_.DeliverSoon(id_); }
   void TickAt(absl::Time time) override;
-  bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
-  bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
+  bool AdmitsLetters(LaneKind kind) const override { return owner_.AdmitsLetters(kind); }
+  bool MayTell(ActorView target) const override { return owner_.MayTell(target); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
   bool HasEffects(const Letter& letter) const override {
     return journals_.FindWithEffects(letter) != nullptr;
   }
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
-  const ClusterState& map() const override { return actors_.map(); }
+  const ClusterState& map() const override { return worker_.map(); }
   void MarkDirty() override;
   std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
-                         uint16_t method_id) const override;
+                         uint16_t method_id) const override {
+    return worker_.NameOfCall(callee, interface_id, method_id);
+  }
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
-  bool serves() const override { return shard_.epoch() == epoch(); }
+  bool serves() const override { return commits_.serves(); }
   std::string Describe(const InboundCall& call) const override;
 
   void Answer(const HeldLetter& ask, const CallOutcome& outcome);
@@ -159,13 +156,14 @@ class ShardChannels final : private Deliveries::Owner,
   void LookAtFloors(absl::Time now);
 
   Host& host_;
+  ChannelWorker& worker_;
+  ShardCommits& commits_;
+  const ShardSpace& space_;
   Owner& owner_;
-  Shard& shard_;
-  ActivationWorker& actors_ = shard_.worker();
-  const ShardId id_ = shard_.shard_id();
-  const uint64_t lineage_ = shard_.lineage();
+  const ShardId id_ = commits_.shard();
+  const uint64_t lineage_ = commits_.lineage();
   // The number of the newest letter that this primary has sent.
-  LetterNumber last_{shard_.epoch(), 0};
+  LetterNumber last_{commits_.epoch(), 0};
   ChannelLog log_;
   Outbox outbox_;
   Held next_;  // Waits for the batch that is not made yet.
@@ -182,7 +180,7 @@ class ShardChannels final : private Deliveries::Owner,
   Journals journals_;
   DeadLetters dead_{log_};
   ClientCalls clients_;
-  KeyedEffects keyed_{actors_, clients_};
+  KeyedEffects keyed_{worker_, clients_};
   Wills wills_{log_};
   Deliveries deliveries_;
 };

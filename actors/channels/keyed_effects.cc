@@ -1,4 +1,4 @@
-#include "troupe/actors/shard/keyed_effects.h"
+#include "troupe/actors/channels/keyed_effects.h"
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/call_origin.h"

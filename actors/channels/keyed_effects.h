@@ -6,8 +6,8 @@
 
 #include <map>
 
-#include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/calls/call_fingerprint.h"
+#include "troupe/actors/channels/channel_worker.h"
 #include "troupe/actors/channels/client_calls.h"
 
 namespace troupe {
@@ -15,8 +15,7 @@ namespace troupe {
 class KeyedEffects {
  public:
   // Both arguments outlive this object.
-  KeyedEffects(ActivationWorker& worker, ClientCalls& clients)
-      : worker_(worker), clients_(clients) {}
+  KeyedEffects(ChannelWorker& worker, ClientCalls& clients) : worker_(worker), clients_(clients) {}
 
   // All calls and letters below have an EffectKey.
 
@@ -31,7 +30,7 @@ class KeyedEffects {
  private:
   CallFingerprint Fingerprint(const CallHeader& call, const Payload& params) const;
 
-  ActivationWorker& worker_;
+  ChannelWorker& worker_;
   ClientCalls& clients_;
   std::map<Id128, const HeldLetter*> open_;  // By InboundId(), the letter that was handed over.
 };
