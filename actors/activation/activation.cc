@@ -188,8 +188,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
       if (!Intercepted(self_, *call)) return true;
     }
     const size_t limit = MailboxLimitFor(*call);
-    Parts().Deliver(kj::mv(call), limit, WhyNoRoomForCall(self_, kept_));
-    NoteArrival();
+    if (Parts().Deliver(kj::mv(call), limit, WhyNoRoomForCall(self_, kept_))) NoteArrival();
     return true;
   }
 

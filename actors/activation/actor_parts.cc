@@ -186,10 +186,13 @@ void ActorParts::Require(Turn turn, std::string_view called) const {
 
 // ---- Calls for parts
 
-void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
+bool ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
                          const std::string& no_room) {
   const CallHeader& header = call->header();
-  const auto refuse = [&call](kj::Exception why) { call->Finish(std::move(why)); };
+  const auto refuse = [&call](kj::Exception why) {
+    call->Finish(std::move(why));
+    return false;
+  };
   DeepPart* part = FindDeep(TableOf(header));
   const bool erasure = IsErase(header);
   const bool is_entered =
@@ -214,7 +217,7 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
   const bool urgent = HasFlag(header, kUrgent);
   // An urgent call about a claim that the actor does not have need not wait for the running turn.
   auto* holder = urgent && kept.open() ? dynamic_cast<Holder*>(part) : nullptr;
-  if (holder != nullptr && holder->Refuses(call)) return;
+  if (holder != nullptr && holder->Refuses(call)) return true;
   Queue& queue = urgent ? urgent_ : others_;
   if (queue.size() >= waiting_max) {
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),
@@ -223,6 +226,7 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
   if (!urgent && !erasure && !no_room.empty())
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
   queue.push_back(kj::mv(call));
+  return true;
 }
 
 bool ActorParts::erases() const {

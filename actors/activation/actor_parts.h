@@ -84,7 +84,8 @@ class ActorParts final : public ActorAccess {
 
   // ---- Calls for parts
   // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.
-  void Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
+  // Returns false if it has refused the call.
+  bool Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
   size_t waiting() const { return urgent_.size() + others_.size(); }
   bool has_urgent() const { return !urgent_.empty(); }
   // Returns true if an erasure waits whose deadline has not passed. erases_now() also requires that
