@@ -9,16 +9,13 @@
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/activation/storage_quota.h"
-#include "troupe/actors/calls/caller_address.h"
-#include "troupe/actors/calls/interception.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/channels/shard_channels.h"
-#include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
-#include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
@@ -28,20 +25,6 @@ namespace {
 // A call to an actor of the same shard can run on the caller's stack. This is the limit for the
 // depth of such nested calls. A deeper call waits for the event loop.
 constexpr size_t kLocalDepthMax = 64;
-
-// A user of a public port can call through all nodes at once, so only the actor can see to it that
-// the user leaves room in its mailbox.
-constexpr size_t kMailboxOfOwnerMax = kMailboxMax / 4;
-
-bool OwnerHasItsPart(const Mailbox& mailbox, const InboundCall& call) {
-  const std::string_view owner = PublicOwnerOf(call.header().metadata);
-  size_t count = 0;
-  for (size_t i = 0; !owner.empty() && i < mailbox.size(); ++i) {
-    const InboundCall* waiting = mailbox.at(i).call.get();
-    count += waiting != nullptr && PublicOwnerOf(waiting->header().metadata) == owner;
-  }
-  return count >= kMailboxOfOwnerMax;
-}
 
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
@@ -53,50 +36,8 @@ constexpr absl::Duration kMoveWaitsForRun = absl::Seconds(1);
 // Returns true if so many actors have called each other directly that the stack must unwind first.
 bool TooDeep() { return UserCode::Slot::OfThisThread().depth() >= kLocalDepthMax; }
 
-// Returns how many calls may wait at an actor before `call` is refused.
-size_t MailboxLimitFor(const InboundCall& call) {
-  // A calling actor that cannot give up would retry a refused call for ever. The call would then
-  // wait outside the mailbox, where no search for cycles finds it.
-  const CallChain& chain = call.header().chain;
-  if (!chain.empty() && (chain.back().has_effects || call.deadline() == absl::InfiniteFuture()))
-    return SIZE_MAX;
-  return IsFromActor(call) ? kMailboxOfActorsMax : kMailboxMax;
-}
-
-// Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
-// interceptors if the call comes from an earlier activation of the actor, where it has passed them
-// already.
-bool Intercepted(const ActorSelf& self, InboundCall& call) {
-  if (self.type.interceptors->empty() || call.hooked()) return true;
-  return Intercept(call, self.type, self.CodeFor(call), self.worker.node());
-}
-
-// Returns the error if a turn of this actor waits for the call, which would have to wait for the
-// end of that turn. A read may run beside the read that waits for it.
-std::optional<kj::Exception> WhyCycle(const ActorSelf& self, const InboundCall& call) {
-  const CallChain& chain = call.header().chain;
-  const auto own = std::ranges::find(chain, self.id, &ChainLink::actor);
-  if (own == chain.end() || (own->turn == 0 && self.IsRead(call))) return std::nullopt;
-  std::string path;
-  for (const auto& link : chain) absl::StrAppend(&path, self.worker.NameOf(link.actor), " -> ");
-  return CallCycle(path + self.Name());
-}
-
-// Returns true if the call is an erasure that an unfit actor can run. An erasure waits for the end
-// of a savepoint, and an unfit actor cannot end its savepoint.
-bool ErasesUnfitActor(const KeptState& kept, const InboundCall& call) {
-  return IsErase(call.header()) && (kept.agenda == nullptr || !kept.agenda->has_savepoint());
-}
-
-// Returns the error unless the call can run in a cluster that is held (P6.33).
-std::optional<kj::Exception> WhyRefusedInHold(const ActorSelf& self, const KeptState& kept,
-                                              const InboundCall& call) {
-  const bool reads = call.header().interface_id != kActivationInterface && self.IsRead(call);
-  if (reads && kept.savepoint == nullptr) return std::nullopt;
-  return Overloaded(
-      absl::StrCat(self.Describe(call), " did not run: ",
-                   reads ? "the actor is in an open transaction, and " : "", kClusterIsHeld),
-      ErrorCode::kHeld);
+NextEntryKind KindOfCall(const ActorSelf& self, const InboundCall& call) {
+  return self.IsRead(call) ? NextEntryKind::kRead : NextEntryKind::kChange;
 }
 
 const char* PlaceOf(TurnKind kind) {
@@ -162,131 +103,33 @@ bool Activation::idle() const {
 
 // ---- Calls that arrive
 
-bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
-  if (self_.stopped) return false;
+void Activation::Deliver(absl::Time now, kj::Own<InboundCall> call) {
   if (self_.type.options.expire_after) {  // Even a refused call postpones the expiry.
     self_.used = true;
     KeepLooking();
   }
   if (call->header().local_epoch != 0) kept_.has_local_calls = true;
-  const auto refuse = [&call](kj::Exception why) {
-    call->Finish(kj::mv(why));
-    return true;
-  };
+  if (replay_.pending() && !self_.stopped && replay_.Adopt(call)) return;
 
-  // ---- Calls that begin no new turn
-  if (replay_.pending() && replay_.Adopt(call)) return true;
-  if (self_.shard.phase().held) [[unlikely]] {
-    if (auto why = WhyRefusedInHold(self_, kept_, *call)) return refuse(*std::move(why));
+  const ActorRefusals refusals(
+      {self_, kept_, mailbox_, failures_, monitor_, pace_ == Pace::kPausing});
+  if (auto refusal = refusals.Check(*call)) return call->Finish(*std::move(refusal));
+  const bool for_part = IsForPart(*call);
+  if ((for_part || call->header().claim != nullptr) && Parts().OfferToHolder(call)) {
+    if (for_part) NoteArrival();
+    return;
   }
-  if (self_.unfit() && !ErasesUnfitActor(kept_, *call))
-    return refuse(
-        Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
-  if (call->header().interface_id == kActivationInterface) {
-    if (IsErase(call->header())) {
-      call->method = &self_.type.erase;
-      if (!Intercepted(self_, *call)) return true;
-    }
-    const size_t limit = MailboxLimitFor(*call);
-    if (Parts().Deliver(kj::mv(call), limit, WhyNoRoomForCall(self_, kept_))) NoteArrival();
-    return true;
-  }
+  if (auto refusal = refusals.CheckRoom(*call)) return call->Finish(*std::move(refusal));
 
-  // ---- Refusals before the interceptors, because one of these may be the code that has crashed
-  if (auto why = WhyCycle(self_, *call)) return refuse(*std::move(why));
-  if (self_.worker.quarantine().Concerns(self_.id)) {
-    if (auto why = self_.WhyQuarantined(*call)) return refuse(*std::move(why));
-    if (self_.worker.quarantine().Holds(self_.Now(), self_.id, self_.InfoOf(*call).name)) {
-      return false;
-    }
-  }
-  if (self_.worker.slice().saturated() && RefusesAsOverload(*call)) return true;
-  if (!Intercepted(self_, *call)) return true;
-
-  // ---- Refusals after the interceptors, because they reveal something about the actor
-  if (self_.suspended()) {
-    if (!self_.supervisor->awaits_newer_program()) return refuse(failures_.SuspendedError());
-    call->Finish(failures_.SentBack());
-    return true;
-  }
-  if (RefusesAsTooNew(*call)) return true;
-  if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
-  if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
-
-  if (!self_.shard.phase().moving && IsFreeFor(now, self_.IsRead(*call)) &&
-      !self_.worker.slice().over(now)) {
-    RunAtOnce(now, kj::mv(call));
+  if (for_part) {
+    parts_->Put(kj::mv(call));
+  } else if (MaySkipMailbox(now, KindOfCall(self_, *call)) && !self_.worker.slice().over(now)) {
+    return RunAtOnce(now, kj::mv(call));
   } else {
     call->Keep();
     mailbox_.Put(kj::mv(call));
-    NoteArrival();
   }
-  return true;
-}
-
-// Returns the refusal if there is no room for the call: on disk, in memory, or in the mailbox.
-inline std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call) const {
-  const bool from_actor = IsFromActor(call);
-  if (!self_.IsRead(call)) {
-    if (const std::string full = WhyNoRoomForCall(self_, kept_); !full.empty())
-      return Overloaded(absl::StrCat(self_.Describe(call), ": ", full));
-    if (!from_actor && !call.header().metadata.empty()) {
-      if (auto why = WhyFeedsOverdraft(self_, call.header())) return why;
-    }
-  }
-  const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
-  if (!from_actor && waiting >= kMailboxOfOwnerMax && OwnerHasItsPart(mailbox_, call)) {
-    return Overloaded(absl::StrCat(kMailboxOfOwnerMax, " calls of this user or address wait for ",
-                                   self_.Name(), "; call again later"));
-  }
-  if (waiting < kMailboxMax || waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call))
-    return std::nullopt;
-  return Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
-                                 " calls wait; running: ", monitor_.Running(), monitor_.WhoHolds(),
-                                 "); call again later"));
-}
-
-// Returns true, and answers the call, if it comes from a client and would wait too long for the
-// worker's processor (docs/channels.md C20).
-bool Activation::RefusesAsOverload(InboundCall& call) {
-  const CallHeader& header = call.header();
-  if (IsFromActor(call) || header.claim != nullptr) return false;
-  // Estimate how many turns of other actors run before this call. The waiting actors take turns, so
-  // each of them runs once for each entry in this mailbox. The actor's own turns do not count,
-  // because one busy actor is no overload of the worker.
-  TurnSlice& slice = self_.worker.slice();
-  const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
-  const size_t turns = waits ? (slice.waiting() - 1) * (mailbox_.size() + 1) : slice.waiting();
-  const absl::Time now = self_.Now();
-  const absl::Duration left =
-      header.patience == wire::Patience::FAIL_FAST ? absl::ZeroDuration() : call.deadline() - now;
-  // The call needs a part of its remaining time to run.
-  const auto patience = left - std::min(left / 2, absl::Milliseconds(500));
-  const auto away = slice.overload().Judge(now, call, turns, patience);
-  if (!away) return false;
-  const int64_t ms = absl::ToInt64Milliseconds(*away) + 1;
-  std::string why = absl::StrCat(self_.Describe(call), " did not run: node ", self_.worker.node(),
-                                 " has more work than it can do; call again in ", ms, " ms");
-  // An error would tell the client that the call has had no effect. So a call of which an earlier
-  // sending may have run is always sent back.
-  const bool comes_back = *away < patience || header.patience == wire::Patience::MAY_HAVE_RUN;
-  comes_back ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
-             : call.Finish(Overloaded(why, ErrorCode::kBusy));
-  return true;
-}
-
-// Returns true, and answers the call, if this program would ignore some of its parameters (P6.8).
-// The call is sent back if another member may know them, and otherwise treated like one of a method
-// that this program lacks.
-bool Activation::RefusesAsTooNew(InboundCall& call) {
-  const std::string why = HoldNewerParams(self_, self_.InfoOf(call), call.params());
-  if (why.empty()) [[likely]]
-    return false;
-  const std::string text = absl::StrCat(self_.Describe(call), " did not run: ", why);
-  call.Finish(IsOutdated(self_, self_.id.type)
-                  ? CallOutcome(Moved{0, text})
-                  : RefusalOf(call.header().patience, Unimplemented(text)));
-  return true;
+  NoteArrival();
 }
 
 void Activation::NoteArrival() {
@@ -307,23 +150,44 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
 
 // ---- Calls to a free actor, which skip the mailbox
 
-// Returns true if nothing but other reads is ahead of a new call.
-[[gnu::always_inline]] inline bool Activation::IsFree() const {
-  return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
-         object_.ready() && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
-         !replay_.pending() && !object_.restart_is_due() && !parts_wait() && !self_.unfit() &&
+[[gnu::always_inline]] inline ActorFacts Activation::Facts() const {
+  const ShardPhase shard = self_.shard.phase();
+  return {.held = shard.held,
+          .moving = shard.moving,
+          .has_turn = turn_ != nullptr,
+          .reads = kept_.reads,
+          .mailbox_is_empty = mailbox_.empty(),
+          .parts_wait = parts_wait(),
+          .urgent_waits = parts_ != nullptr && parts_->has_urgent(),
+          .replay_waits = replay_.pending(),
+          .tentative = tentative(),
+          .has_object = object_.ready(),
+          .restart_is_due = object_.restart_is_due(),
+          .new_object_is_unsafe =
+              tentative() && !object_.ready() && self_.type.activates && HasTentativeChanges(),
+          .unfit = parts_ != nullptr && !parts_->unfit().empty(),
+          .stopped = self_.stopped,
+          .leaving = leaving(),
+          .passes_calls_on = retirement_.asked() && !HasUnfinishedWork(),
+          .deactivated = retirement_.deactivated()};
+}
+
+// Returns true if no turn is about to begin, and no failure or crash could delay one.
+[[gnu::always_inline]] inline bool Activation::HasNoTrouble() const {
+  return pace_ == Pace::kFree && self_.supervisor == nullptr &&
          !self_.worker.quarantine().Concerns(self_.id) && self_.worker.suspects().empty();
 }
 
-[[gnu::always_inline]] inline bool Activation::IsFreeFor(absl::Time now, bool read_only) const {
-  if (!IsFree() || TooDeep() || kept_.reads >= (read_only ? kReadersMax : 1)) return false;
+[[gnu::always_inline]] inline bool Activation::MaySkipMailbox(absl::Time now,
+                                                              NextEntryKind call) const {
+  if (!MayRunAtOnce(Facts(), call) || !HasNoTrouble() || TooDeep()) return false;
+  if (call == NextEntryKind::kRead) return true;
   WorkerMemory& memory = self_.worker.memory();
-  return read_only || (memory.level() <= MemoryLevel::kEnough && !memory.WaitToCopy(now, 0));
+  return memory.level() <= MemoryLevel::kEnough && !memory.WaitToCopy(now, 0);
 }
 
 bool Activation::WouldReadAtOnce(absl::Time now) const {
-  return !self_.shard.phase().moving && IsFreeFor(now, /*read_only=*/true) &&
-         !self_.worker.slice().would_be_over(now);
+  return MaySkipMailbox(now, NextEntryKind::kRead) && !self_.worker.slice().would_be_over(now);
 }
 
 // Runs a call without the mailbox. If its method does not wait, the shard never has to check this
@@ -337,7 +201,7 @@ inline void Activation::RunAtOnce(absl::Time now, kj::Own<InboundCall> call) {
     KJ_DEFER(pace_ = Pace::kFree);
     RunCall(kj::mv(call));
   }
-  if (!IsFree() || kept_.reads > 0 || parts_ != nullptr) NoteArrival();
+  if (parts_ != nullptr || kept_.reads > 0 || !IsFree(Facts()) || !HasNoTrouble()) NoteArrival();
 }
 
 // ---- What runs next
@@ -365,56 +229,61 @@ bool Activation::RunTurns() {
   absl::Time first_turn = self_.worker.slice().asked();
   for (int turns = 0; !self_.stopped && turn_ == nullptr; ++turns) {
     BetweenTurns();
-    if (self_.stopped || !HasWork()) break;
-    // An urgent call, such as the end of a transaction, does not wait for a slice. It runs no
-    // method, and other calls wait for it.
-    const bool is_held = self_.shard.phase().held;
-    if (parts_ != nullptr && parts_->has_urgent() && !TooDeep() && !is_held) {
-      parts_->RunUrgent();
-      continue;
+    const std::optional<size_t> entry = NextEntry();
+    const NextStep step = NextStepOf(Facts(), KindOfEntry(entry));
+    if (!HasWork(step)) break;
+    // An urgent call does not wait for a slice, because it runs no method.
+    if (step != NextStep::kRunUrgent || TooDeep()) {
+      if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
+      if (turns == 0) first_turn = self_.worker.slice().asked();
+      self_.worker.OnTurn(self_.shard.id(), self_.id);
+      if (step == NextStep::kAwaitReadsOfOldObject || !WorkerAllowsTurn()) return false;
     }
-    if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
-    if (turns == 0) first_turn = self_.worker.slice().asked();
-    self_.worker.OnTurn(self_.shard.id(), self_.id);
-    if (kept_.reads > 0 && !object_.ready()) return false;
-    if (Quarantined() || WaitsForTrial()) return false;
-    if (const auto until = copy_pacer_.WaitUntil(self_, kept_, object_, mailbox_.FirstCall())) {
-      failures_.WakeAt(*until);
-      return false;
-    }
-    if (WouldActivateOnTentativeChanges()) {
-      holder()->RefuseWithoutObject(mailbox_.Take(*NextEntry()).call);
-      continue;
-    }
-    if (!object_.ready()) {
-      if (!MakeReady()) return false;
-      continue;
-    }
-    object_.CancelRestart();
-    if (replay_.pending() && !is_held) {
-      if (!StartReplay()) return false;
-    } else if (auto next = NextEntry()) {
-      const InboundCall* call = mailbox_.at(*next).call.get();
-      const bool read_only = call != nullptr && self_.IsRead(*call);
-      if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
-      self_.worker.slice().OnTurn();  // Loading the actor counts as a part of a turn.
-      RunEntry(*next);
-    }
+    if (!TakeStep(step, entry)) return false;
   }
   return true;
 }
 
-bool Activation::HasWork() const {
-  if (self_.shard.phase().held) return NextEntry().has_value() && !retirement_.deactivated();
-  if (parts_ != nullptr && parts_->has_urgent()) return true;
-  if (replay_.pending()) return !self_.unfit();
-  if (tentative()) return NextEntry().has_value();
-  if (retirement_.deactivated()) return false;  // No turn follows OnDeactivate().
-  if (object_.restart_is_due()) return true;
-  if (!NextEntry().has_value()) return false;
-  // If the actor has asked to be deactivated, its calls wait for the next activation. But they run
-  // here while unfinished work keeps this activation from ending.
-  return !retirement_.asked() || HasUnfinishedWork();
+// Returns false if the next turn has to wait because of a crash, or for lack of memory.
+bool Activation::WorkerAllowsTurn() {
+  if (Quarantined() || WaitsForTrial()) return false;
+  const auto until = copy_pacer_.WaitUntil(self_, kept_, object_, mailbox_.FirstCall());
+  if (until) failures_.WakeAt(*until);
+  return !until;
+}
+
+// Returns false if the work that is left has to wait.
+bool Activation::TakeStep(NextStep step, std::optional<size_t> entry) {
+  switch (step) {
+    case NextStep::kRunUrgent:
+      parts_->RunUrgent();
+      return true;
+    case NextStep::kRefuseWithoutObject:
+      holder()->RefuseWithoutObject(mailbox_.Take(*entry).call);
+      return true;
+    case NextStep::kMakeObject:
+      return MakeReady();
+    case NextStep::kReplay:
+      object_.CancelRestart();
+      return StartReplay();
+    case NextStep::kRunEntry:
+      object_.CancelRestart();
+      self_.worker.slice().OnTurn();  // Loading the actor counts as a part of a turn.
+      RunEntry(*entry);
+      return true;
+    case NextStep::kEndRestart:
+    case NextStep::kAwaitReads:
+      object_.CancelRestart();
+      return step == NextStep::kEndRestart;
+    default:
+      KJ_UNREACHABLE;  // RunTurns() has dealt with the other waits.
+  }
+}
+
+NextEntryKind Activation::KindOfEntry(std::optional<size_t> index) const {
+  if (!index) return NextEntryKind::kNone;
+  const InboundCall* const call = mailbox_.at(*index).call.get();
+  return call == nullptr ? NextEntryKind::kChange : KindOfCall(self_, *call);
 }
 
 // Returns the index of the mailbox entry that may run next, if any. While the actor has a
@@ -525,13 +394,16 @@ void Activation::RunEntry(size_t index) {
 }
 
 [[gnu::always_inline]] inline void Activation::RunCall(kj::Own<InboundCall> call) {
-  if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
-  const MethodInfo& method = self_.InfoOf(*call);
+  if (auto refusal = CheckTimeLeft(self_, *call, self_.worker.slice().asked()))
+    return call->Finish(*std::move(refusal));
   if (call->header().claim != nullptr) {
-    if (!Parts().RefusesClaim(call)) StartMutating(kj::mv(call));
-  } else if (method.screened_by == 0 || PassesScreen(method.screened_by, call)) {
-    method.read_only ? reads_.Start(kj::mv(call)) : StartMutating(kj::mv(call));
+    if (!Parts().OfferToHolder(call)) StartMutating(kj::mv(call));
+    return;
   }
+  const MethodInfo& method = self_.InfoOf(*call);
+  if (method.screened_by != 0 && !PassesScreen(method.screened_by, call)) return;
+  if (method.read_only) return reads_.Start(kj::mv(call));
+  StartMutating(kj::mv(call));
 }
 
 // Shows the call to the part that asks for it. Returns true if the call is to run now.
@@ -576,10 +448,7 @@ bool Activation::MakeReady() {
   return object_.ready();
 }
 
-// Returns true if the next call needs a new object, whose OnActivate() would see changes that may
-// still be undone. It might show them to the outside, which no rollback reaches.
-bool Activation::WouldActivateOnTentativeChanges() const {
-  if (object_.ready() || !tentative() || !self_.type.activates || !NextEntry()) return false;
+bool Activation::HasTentativeChanges() const {
   return !kept_.savepoint->changed.empty() || *kept_.savepoint->state != *kept_.state;
 }
 
@@ -657,6 +526,8 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
 
 [[gnu::always_inline]] inline void Activation::BeginTurn(TurnKind kind, UserCode code,
                                                          absl::Time deadline) {
+  // An actor runs one changing turn at a time (P6).
+  TROUPE_INVARIANT(turn_ == nullptr, self_.Name(), kind);
   turn_ = std::make_unique<Turn>(kind, std::move(code), deadline);
   kept_.turn = turn_.get();
   turn_->number = self_.shard.next_turn++;
@@ -745,40 +616,20 @@ void Activation::AnswerFailure(Turn& turn, TurnEnd end, const kj::Exception& cau
   call->Keep();  // Only its letter can say whether a direct call has failed or was refused.
   const CallHeader& header = call->header();
   if (turn.dropped) MarkAsDropped(*call);
-  const bool is_passing = cause.getType() != kj::Exception::Type::FAILED;
-  std::optional<kj::Exception> failure = cause;
-  auto retry = kGetsThisAnswer;
-  switch (end) {
-    case TurnEnd::kSucceeded:
-      KJ_UNREACHABLE;
-    case TurnEnd::kRefused:
-      // The run has given way to break a deadlock (R8). A calling actor retries after such a
-      // refusal, but a client would get the error. So its call begins again here.
-      if (ErrorCodeOf(cause) == ErrorCode::kCallCycle && !IsFromActor(*call))
-        return mailbox_.PutBack(kj::mv(call));
-      retry = kRunsAgain;
-      break;
-    case TurnEnd::kFailed:
-      // One-way calls and calls with an idempotency key are retried under the same id. If a
-      // temporary error were stored, each retry would get it again.
-      if (is_passing && (ToldCall(header.id) != nullptr || HasKey(header.id))) retry = kRunsAgain;
-      break;
-    case TurnEnd::kFailedAfterEffect:
-      if (!IsLetter(header.id) && !turn.dropped)
-        calls_.ReportHalfDone(*call, cause, *turn.journal, turn.is_replay);
-      if (is_passing) {  // It would invite a retry, which would have the effect a second time.
-        failure.emplace(Failed(
-            absl::StrCat(
-                self_.Describe(*call),
-                " has failed after it had changed something else, which stays: ", Words(cause)),
-            ErrorCode::kFailedAfterEffect));
-      }
-      failure.emplace(AsAfterEffect(*failure));
-      break;
-  }
-  if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer) ChargeForDeadLetter(self_, *call);
-  Answer(kj::mv(call), kj::cp(*failure), retry);
-  if (end != TurnEnd::kRefused) React(failures_.OnFailedCall(*failure), *failure);
+  const bool is_told = ToldCall(header.id) != nullptr;
+  const FailureAnswer answer = AnswerToFailure(
+      end, cause,
+      {.is_actor = IsFromActor(*call), .retries_under_same_id = is_told || HasKey(header.id)});
+  if (answer == FailureAnswer::kBeginAgain) return mailbox_.PutBack(kj::mv(call));
+  const bool has_effects = answer == FailureAnswer::kAfterEffect;
+  if (has_effects && !IsLetter(header.id) && !turn.dropped)
+    calls_.ReportHalfDone(*call, cause, *turn.journal, turn.is_replay);
+  const kj::Exception failure =
+      has_effects ? ErrorAfterEffect(self_.Describe(*call), cause) : cause;
+  const auto retry = answer == FailureAnswer::kTemporary ? kRunsAgain : kGetsThisAnswer;
+  if (is_told && retry == kGetsThisAnswer) ChargeForDeadLetter(self_, *call);
+  Answer(kj::mv(call), kj::cp(failure), retry);
+  if (end != TurnEnd::kRefused) React(failures_.OnFailedCall(failure), failure);
 }
 
 [[gnu::always_inline]] inline void Activation::Answer(kj::Own<InboundCall> call,
@@ -862,7 +713,8 @@ void Activation::StartTimerTurn(kj::Own<ActorTimer::Entry> entry) {
 
 void Activation::Wake() {
   if (self_.stopped) return;
-  Parts().PutDueWakes(self_.worker.WallNow()) ? RunReady() : kept_.AnnounceWake();
+  if (Parts().PutDueWakes(self_.worker.WallNow())) return RunReady();
+  kept_.AnnounceWake();
 }
 
 // Lets a part do the work that is due, for which it may start a turn. `replayed` is the note of an
@@ -1001,7 +853,11 @@ void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
   {
     const Pace before = std::exchange(pace_, Pace::kBusy);
     KJ_DEFER(pace_ = before);
-    turn_->kind == TurnKind::kCall ? AnswerTurn(kj::mv(failure)) : EndOwn(kj::mv(failure));
+    if (turn_->kind == TurnKind::kCall) {
+      AnswerTurn(kj::mv(failure));
+    } else {
+      EndOwn(kj::mv(failure));
+    }
   }
   if (!self_.stopped) RunReady();
 }
@@ -1009,6 +865,8 @@ void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
 // Saves what the turn has changed, or undoes it if the turn has failed. Changes that cannot be
 // saved fail the turn, and set `failure`.
 Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+  // The actor's parts see the turn that is being saved.
+  TROUPE_INVARIANT(turn_ != nullptr && kept_.turn == turn_.get(), self_.Name());
   std::vector<DeadLetter> loose_ends = TakeLooseEnds(self_, *turn_);
   if (turn_->journal != nullptr) turn_->journal->Detach();
   const bool was_run = turn_->kind == TurnKind::kCall || turn_->kind == TurnKind::kPart;
@@ -1018,7 +876,10 @@ Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) 
   } else if (turn_->part != 0) {
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRetry)) failure = kj::mv(*e);
   }
-  const TurnEnd end = EndOf(failure);
+  TurnEnd end = TurnEnd::kSucceeded;
+  KJ_IF_MAYBE (e, failure)
+    end = EndOfFailedTurn(
+        *e, {.has_effects = kept_.has_effects(), .may_be_refused = turn_->may_be_refused});
   auto closed = std::move(turn_);
   kept_.turn = nullptr;
   KJ_IF_MAYBE (e, failure) {
@@ -1062,14 +923,6 @@ inline kj::Maybe<kj::Exception> Activation::KeepChanges() {
   return nullptr;
 }
 
-inline Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
-  if (failure == nullptr) return TurnEnd::kSucceeded;
-  if (kept_.has_effects() && !Mutated(kRetriedAfterEffect)) return TurnEnd::kFailedAfterEffect;
-  const bool lacks_memory = ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kMemoryFull;
-  return IsPassing(failure) && (turn_->may_be_refused || lacks_memory) ? TurnEnd::kRefused
-                                                                       : TurnEnd::kFailed;
-}
-
 // Cancels the running turn, which then ends as if it had failed with `why`.
 void Activation::EndOpenTurn(const kj::Exception& why, Dropped dropped) {
   turn_->dropped = dropped == Dropped::kYes;
@@ -1109,7 +962,11 @@ absl::Time Activation::Look(absl::Time now) {
       });
     }
     deadline = monitor_.AnswerLateClients(now);
-    parts_ != nullptr && parts_->erases_now() ? EndTurnsForErasure(now) : EndOverdueTurns(now);
+    if (parts_ != nullptr && parts_->erases_now()) {
+      EndTurnsForErasure(now);
+    } else {
+      EndOverdueTurns(now);
+    }
   }
   if (holder() != nullptr && !self_.shard.phase().held) holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
@@ -1249,6 +1106,8 @@ void Activation::ProceedToRetire() {
     case Retirement::Step::kEnd:
       break;
   }
+  // The actor's next activation loads the store, which has only the changes of earlier batches.
+  TROUPE_INVARIANT(!kept_.has_changes(), self_.Name(), kept_.batch);
   kept_.AnnounceWake();
   self_.shard.Retire(*this);
 }
@@ -1351,16 +1210,28 @@ void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
   // Only calls that the worker has measured have a time of arrival.
   if (first == nullptr || first->arrived() == absl::Time()) return;
   if (now - first->arrived() <= longest.time) return;
-  const std::string open = OpenTurn();
-  const std::string why = paused()                  ? ", whose run is paused"
-                          : !open.empty()           ? absl::StrCat(", which runs ", open)
-                          : tentative()             ? monitor_.WhoHolds()
-                          : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
-                          : waits_for_trial_ ? ", which ran just before a crash and is suspected"
-                          : self_.supervisor ? ", which has failed and pauses"
-                                             : ", for an unknown reason";
-  longest = {now - first->arrived(),
-             absl::StrCat("with ", mailbox_.size() - 1, " others at ", self_.Name(), why)};
+  longest = {now - first->arrived(), absl::StrCat("with ", mailbox_.size() - 1, " others at ",
+                                                  self_.Name(), WhyCallsWait())};
+}
+
+std::string Activation::WhyCallsWait() const {
+  if (paused()) return ", whose run is paused";
+  if (const std::string open = OpenTurn(); !open.empty())
+    return absl::StrCat(", which runs ", open);
+  if (tentative()) return monitor_.WhoHolds();
+  if (pace_ == Pace::kPausing) return ", whose worker has more work than it can do";
+  if (waits_for_trial_) return ", which ran just before a crash and is suspected";
+  if (self_.supervisor) return ", which has failed and pauses";
+  switch (NextStepOf(Facts(), KindOfEntry(NextEntry()))) {
+    case NextStep::kAwaitMove:
+      return ", whose shard is moving";
+    case NextStep::kAwaitRelease:
+      return ", which waits for `troupe release`";
+    case NextStep::kAwaitNextActivation:
+      return ", which is being deactivated";
+    default:
+      return ", for an unknown reason";
+  }
 }
 
 }  // namespace troupe

@@ -8,12 +8,12 @@
 //
 // Every call takes this path, whether it comes from a client, in a letter, or from within the
 // shard:
-//   Deliver()        refuses the call, runs it at once, or puts it into the Mailbox
-//   RunReady()       picks what runs next, and creates the ActorObject if there is none
+//   Deliver()        asks ActorRefusals, and then runs the call at once or puts it into the Mailbox
+//   RunReady()       does what NextStepOf() says, such as creating the ActorObject
 //   ReadTurns        runs a $readOnly method
 //   StartMutating()  runs any other method as a Turn; CallOrigins sends the calls that it makes
-//   CloseTurn()      saves the changes of the turn in KeptState, or undoes them
-//   CallAnswers      sends the answer when all in-sync replicas have these changes
+//   CloseTurn()      saves the changes of the turn in KeptState, or undoes them (turn_end.h)
+//   CallAnswers      gives the answer to ShardCommits, which sends it when these changes are safe
 //
 // Other classes deal with all that lies off this path:
 //   PendingReplay    holds a run that a failover has interrupted, until it is replayed
@@ -45,28 +45,20 @@
 #include "troupe/actors/activation/failures.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
+#include "troupe/actors/activation/next_step.h"
 #include "troupe/actors/activation/pending_replay.h"
 #include "troupe/actors/activation/read_turns.h"
+#include "troupe/actors/activation/refusals.h"
 #include "troupe/actors/activation/retirement.h"
 #include "troupe/actors/activation/run_monitor.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/activation/turn_context.h"
+#include "troupe/actors/activation/turn_end.h"
 #include "troupe/actors/activation/turn_memory.h"
 #include "troupe/actors/calls/long_turn.h"
 #include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
-
-// How many calls of clients may wait at one actor. Further ones fail with OVERLOADED, so that the
-// clients slow down.
-inline constexpr size_t kMailboxMax = 1024;
-// How many calls may wait at one actor before calls of other actors are refused, too. This limit is
-// higher than kMailboxMax, because a calling actor already slows down while it waits for the
-// answer, and an error would leave its work half done.
-inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
-
-// How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
-inline constexpr size_t kReadersMax = 1024;
 
 // How long OnDeactivate() may take. After this time OnDeactivate() is cancelled, so that it does
 // not delay a move of the shard any longer.
@@ -99,10 +91,7 @@ class Activation final : private ActorTurns,
 
   // ---- Work for the actor
 
-  // Runs, queues, answers or refuses a call. Returns false, and leaves `call` as it is, if the
-  // activation has ended or the Quarantine holds the method back. The call must then be sent again
-  // later.
-  bool Deliver(absl::Time now, kj::Own<InboundCall>& call);
+  void Deliver(absl::Time now, kj::Own<InboundCall> call);  // Runs, queues or refuses the call.
   // Returns true if Deliver() would run or refuse a read at once, instead of queueing it.
   bool WouldReadAtOnce(absl::Time now) const;
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
@@ -191,13 +180,6 @@ class Activation final : private ActorTurns,
   Holder* holder() const { return self_.holder(); }
 
  private:
-  // How a turn has ended. In all cases but the first, its own changes are undone.
-  enum class TurnEnd : uint8_t {
-    kSucceeded,
-    kRefused,  // troupe has refused it. Its code is not at fault, and it has left no trace.
-    kFailed,   // It has failed with an error of its own, and has had no effect.
-    kFailedAfterEffect,
-  };
   struct ClosedTurn {
     std::unique_ptr<Turn> turn;
     TurnEnd end;
@@ -208,19 +190,20 @@ class Activation final : private ActorTurns,
   bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
 
   // ---- Calls that arrive
-  std::optional<kj::Exception> WhyNotAdmitted(const InboundCall& call) const;
-  bool RefusesAsOverload(InboundCall& call);
-  bool RefusesAsTooNew(InboundCall& call);
   void NoteArrival();
-  bool IsFree() const;
-  bool IsFreeFor(absl::Time now, bool read_only) const;
+  bool HasNoTrouble() const;
+  bool MaySkipMailbox(absl::Time now, NextEntryKind call) const;
   void RunAtOnce(absl::Time now, kj::Own<InboundCall> call);
 
   // ---- What runs next
   void RunReadySoon();
   bool RunTurns();
-  bool HasWork() const;
+  ActorFacts Facts() const;
   std::optional<size_t> NextEntry() const;
+  NextEntryKind KindOfEntry(std::optional<size_t> index) const;
+  bool WorkerAllowsTurn();
+  bool TakeStep(NextStep step, std::optional<size_t> entry);
+  std::string WhyCallsWait() const;
   void BetweenTurns();
   bool PauseAtEndOfSlice(int turns, absl::Time since);
   bool Quarantined();
@@ -233,7 +216,7 @@ class Activation final : private ActorTurns,
 
   // ---- The actor's object
   bool MakeReady();
-  bool WouldActivateOnTentativeChanges() const;
+  bool HasTentativeChanges() const;
   void BeginObject();
   void DropObject();
   void React(const Failures::Reaction& reaction, const kj::Exception& failure);
@@ -261,7 +244,6 @@ class Activation final : private ActorTurns,
   void EndTurn(kj::Maybe<kj::Exception> failure);
   ClosedTurn CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> KeepChanges();
-  TurnEnd EndOf(const kj::Maybe<kj::Exception>& failure) const;
   void EndOpenTurn(const kj::Exception& why, Dropped dropped = Dropped::kNo);
   void RewindTurn();
 

@@ -5,7 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/activation/refusals.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 
@@ -186,47 +188,13 @@ void ActorParts::Require(Turn turn, std::string_view called) const {
 
 // ---- Calls for parts
 
-bool ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
-                         const std::string& no_room) {
-  const CallHeader& header = call->header();
-  const auto refuse = [&call](kj::Exception why) {
-    call->Finish(std::move(why));
-    return false;
-  };
-  DeepPart* part = FindDeep(TableOf(header));
-  const bool erasure = IsErase(header);
-  const bool is_entered =
-      self.worker.registry().framework_methods().Find(header.method_id) != nullptr;
-  if (erasure && !is_entered) return refuse(LacksModule(self.worker.node(), "erasing actors"));
-  if (!erasure && part == nullptr) {
-    const auto why =
-        absl::StrCat("the program that hosts ", Name(), " lacks the module with table ",
-                     TableOf(header), ", which its caller uses");
-    return refuse(Failed(why, ErrorCode::kNoSuchModule));
-  }
-  // The flags of a method are part of its number, which the caller has chosen. So they can be
-  // trusted only after this check.
-  if (!is_entered || HasFlag(header, kWraps)) {
-    return refuse(
-        Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
-  }
-  // The shard lists the rows before it delivers an erasure. One that came another way must not run.
-  if (const UnloadedActor* unloaded = self.shard.cold.FindUnloaded(self.id);
-      unloaded && !unloaded->rows)
-    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", unfit_)));
-  const bool urgent = HasFlag(header, kUrgent);
-  // An urgent call about a claim that the actor does not have need not wait for the running turn.
-  auto* holder = urgent && kept.open() ? dynamic_cast<Holder*>(part) : nullptr;
-  if (holder != nullptr && holder->Refuses(call)) return true;
-  Queue& queue = urgent ? urgent_ : others_;
-  if (queue.size() >= waiting_max) {
-    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),
-                                          " such calls wait already; call again later")));
-  }
-  if (!urgent && !erasure && !no_room.empty())
-    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
+void ActorParts::Put(kj::Own<InboundCall> call) {
+  Queue& queue = HasFlag(call->header(), kUrgent) ? urgent_ : others_;
   queue.push_back(kj::mv(call));
-  return true;
+}
+
+size_t ActorParts::WaitingBefore(const InboundCall& call) const {
+  return HasFlag(call.header(), kUrgent) ? urgent_.size() : others_.size();
 }
 
 bool ActorParts::erases() const {
@@ -235,7 +203,13 @@ bool ActorParts::erases() const {
   });
 }
 
-bool ActorParts::RefusesClaim(kj::Own<InboundCall>& call) {
+bool ActorParts::OfferToHolder(kj::Own<InboundCall>& call) {
+  if (IsForPart(*call)) {
+    // An urgent call about a claim that the actor does not have need not wait for the running turn.
+    if (!HasFlag(call->header(), kUrgent) || !kept.open()) return false;
+    auto* const holder = dynamic_cast<Holder*>(FindDeep(TableOf(call->header())));
+    return holder != nullptr && holder->Refuses(call);
+  }
   CallChain chain = holder_ != nullptr ? call->header().chain : CallChain();
   if (!HolderOf(*call->header().claim).Refuses(call)) return false;
   claim_waits.NoteTurnedAway(self.Now(), std::move(chain));
@@ -252,9 +226,13 @@ Payload ActorParts::Handle(InboundCall& call) {
 
 // A call never runs within a turn, because a failure of the turn would undo its changes.
 void ActorParts::RunFirst(Queue& queue) {
+  TROUPE_INVARIANT(!kept.open(), Name());
   auto call = kj::mv(queue.front());
   queue.pop_front();
-  if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(*call, self.Now())) return;
+  if (!HasFlag(call->header(), kUrgent)) {
+    if (auto refusal = CheckTimeLeft(self, *call, self.Now()))
+      return call->Finish(*std::move(refusal));
+  }
   const CallHeader& header = call->header();
   CallOutcome outcome;
   const auto handle = [&] { outcome = Handle(*call); };
@@ -445,6 +423,8 @@ void ActorParts::Commit() {
 // ---- The savepoint
 
 void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
+  // A second savepoint would make the changes since the first one final.
+  TROUPE_INVARIANT(kept.savepoint == nullptr && kept.open(), Name());
   kept.savepoint = std::make_unique<Savepoint>(
       Savepoint{claim.table, claim.id, std::move(note), kept.turn->number, kept.state});
   holder_ = &HolderOf(claim);

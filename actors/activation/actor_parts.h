@@ -74,18 +74,19 @@ class ActorParts final : public ActorAccess {
   ActorPart::Names NamesOf(TableId table) const;
   Holder& HolderOf(const Claim& claim) { return static_cast<Holder&>(*Find(claim.table)); }
   Holder* holder() const { return holder_; }  // Null unless there is a savepoint.
-  // Shows a call with a claim to the part of the claiming module. Returns true if this part has
-  // answered the call, for example because another transaction has the lock.
-  bool RefusesClaim(kj::Own<InboundCall>& call);
+  // Shows a call to the module that decides about claims, if the call has a claim or is urgent.
+  // Returns true if the module has answered it, for example because another transaction has the
+  // lock.
+  bool OfferToHolder(kj::Own<InboundCall>& call);
   bool busy() const;                                                 // See DeepPart::busy().
   bool HasOpenWork();                                                // See ActorPart.
   std::string FindUnknownField(const UnknownFields& unknown) const;  // See ActorPart.
   size_t CountColdRows();                                            // Of all parts.
 
   // ---- Calls for parts
-  // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.
-  // Returns false if it has refused the call.
-  bool Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
+  void Put(kj::Own<InboundCall> call);
+  size_t WaitingBefore(
+      const InboundCall& call) const;  // The length of the queue that it would join.
   size_t waiting() const { return urgent_.size() + others_.size(); }
   bool has_urgent() const { return !urgent_.empty(); }
   // Returns true if an erasure waits whose deadline has not passed. erases_now() also requires that

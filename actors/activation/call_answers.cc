@@ -17,12 +17,6 @@ kj::Exception EndedByErasure(const std::string& call) {
                 ErrorCode::kEnded);
 }
 
-bool CallAnswers::WaitedInVain(InboundCall& call, absl::Time now) {
-  const char* why = call.WhyTooLate(now);
-  if (why != nullptr) call.Finish(Overloaded(absl::StrCat(self_.Describe(call), why)));
-  return why != nullptr;
-}
-
 void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,
                                kj::Function<std::string()> blocker) {
   const size_t waiting = mailbox.size();

@@ -25,9 +25,6 @@ class CallAnswers {
   CallAnswers(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
   KJ_DISALLOW_COPY(CallAnswers);
 
-  // Called when a call is about to run. Returns true, and answers the call with an error, if it has
-  // waited for too long.
-  bool WaitedInVain(InboundCall& call, absl::Time now);
   // Ends all calls in the mailbox whose deadline has passed. `blocker` returns the part of the
   // error text that says what the calls have waited for.
   void EndLateCalls(Mailbox& mailbox, absl::Time now, kj::Function<std::string()> blocker);

@@ -646,7 +646,9 @@ inline bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   header.local_epoch = self_.shard.commits.epoch();
   call->method = nearby.method;
   call->Measure(nearby.callee.times(), nearby.now);
-  const auto deliver = [&](kj::Own<InboundCall> call) { nearby.callee.Deliver(nearby.now, call); };
+  const auto deliver = [&](kj::Own<InboundCall> call) {
+    nearby.callee.Deliver(nearby.now, kj::mv(call));
+  };
   return InboundCall::Attend(kj::mv(call), deliver, keep);
 }
 

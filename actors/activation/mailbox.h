@@ -27,6 +27,11 @@ inline bool IsFromActor(const InboundCall& call) {
   return std::holds_alternative<ActorCall>(header.id) || header.by_actor || !header.chain.empty();
 }
 
+// Returns true if the call is for one of the actor's parts, and not for a method of its class.
+inline bool IsForPart(const InboundCall& call) {
+  return call.header().interface_id == kActivationInterface;
+}
+
 class Mailbox {
  public:
   struct Entry {

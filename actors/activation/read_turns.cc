@@ -8,11 +8,14 @@
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
 
 void ReadTurns::Start(kj::Own<InboundCall> call) {
+  // A read must not see the changes of a turn that may still fail.
+  TROUPE_INVARIANT(!kept_.open(), self_.Name());
   ++kept_.reads;
   Read begun{kj::mv(call), self_.shard.commits.StartRead()};
   const CallHeader& header = begun.call->header();

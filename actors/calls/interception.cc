@@ -63,8 +63,8 @@ class Interception final : public CallHook {
 
 }  // namespace
 
-bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
-               const std::string& node) {
+std::optional<kj::Exception> Intercept(InboundCall& call, const ActorType& type,
+                                       const UserCode& code, const std::string& node) {
   const auto& header = call.header();
   Host& host = *code.owner().host;
   CallInfo info;
@@ -83,11 +83,8 @@ bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
   auto refusal = interception->Before();
   call.SetMetadata(interception->metadata());
   call.SetHook(std::move(interception));
-  KJ_IF_MAYBE (e, refusal) {
-    call.Finish(kj::mv(*e));
-    return false;
-  }
-  return true;
+  KJ_IF_MAYBE (e, refusal) return kj::mv(*e);
+  return std::nullopt;
 }
 
 }  // namespace troupe

@@ -3,6 +3,7 @@
 // Internal to activations and pools. For one event loop only.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "troupe/actors/calls/call.h"
@@ -11,9 +12,9 @@
 
 namespace troupe {
 
-// Runs Before() of the interceptors. If one of them refuses the call, answers the call and returns
-// false. `code` stands for the called method, which is blamed if an interceptor crashes or blocks.
-bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
-               const std::string& node);
+// Runs Before() of the interceptors. Returns the error of the one that refuses the call, if any.
+// `code` stands for the called method, which is blamed if an interceptor crashes or blocks.
+[[nodiscard]] std::optional<kj::Exception> Intercept(InboundCall& call, const ActorType& type,
+                                                     const UserCode& code, const std::string& node);
 
 }  // namespace troupe

@@ -29,6 +29,7 @@ class ChangedActor {
 
   virtual const ActorId& id() const = 0;
   virtual ActorChange TakeChange() = 0;
+  bool has_changes() const { return bytes_ != 0; }  // They are in no batch yet.
 
  protected:
   ~ChangedActor();  // ShardCommits::Stage() must have taken its changes.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/runtime/invariant.h"
+
 namespace troupe {
 namespace {
 
@@ -36,7 +38,9 @@ Activation* Activations::Find(ActorView actor) const {
 
 Activation& Activations::Add(kj::Own<Activation> activation) {
   Activation& added = *activation;
-  by_actor_[added.id()] = kj::mv(activation);
+  const bool is_new = by_actor_.try_emplace(added.id(), kj::mv(activation)).second;
+  // Two activations of one actor would overwrite each other's changes.
+  TROUPE_INVARIANT(is_new, added.id().ToString(added.type().name));
   LookAfter(added);
   return added;
 }

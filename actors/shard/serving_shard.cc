@@ -256,7 +256,7 @@ void ServingShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& c
                          });
   }
   worker_.Trace(call);
-  if (!callee.Deliver(now, call)) SendBack(*call, kHeldForRepair);
+  callee.Deliver(now, kj::mv(call));
 }
 
 void ServingShard::SendBack(InboundCall& call, std::string why) {

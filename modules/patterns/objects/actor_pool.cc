@@ -229,7 +229,10 @@ void ActorPool::Deliver(kj::Own<InboundCall> call) {
   }
   if (!suspects_.empty() && suspects_.Admit(host_.clock().Now(), code).has_value())
     return call->Finish(Moved{0, kHeldForRepair});
-  if (!type.interceptors->empty() && !Intercept(*call, type, code, node_)) return;
+  if (!type.interceptors->empty()) {
+    if (auto refusal = Intercept(*call, type, code, node_))
+      return call->Finish(*std::move(refusal));
+  }
   auto& of_type = types_[type.id];
   if (of_type.waiting.size() >= kPoolWaitingMax) {
     return call->Finish(

@@ -134,10 +134,11 @@ void AnswerScan(ServingShard& shard, const ActorType& type, const Registry& regi
 void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
   const ActorType& type = *self_.registry.Find(call->header().actor.type);
   const UserCode code = CodeOfActor(self_.host, type, call->header().actor.key);
-  if (!type.interceptors->empty() &&
-      !Intercept(*call, type, code.For({type.rights.at(kScanMethod).c_str()}),
-                 self_.introduction.node))
-    return;
+  if (!type.interceptors->empty()) {
+    const UserCode scan = code.For({type.rights.at(kScanMethod).c_str()});
+    if (auto refusal = Intercept(*call, type, scan, self_.introduction.node))
+      return call->Finish(*std::move(refusal));
+  }
   if (waiting_.size() >= kWaitingScansMax) {
     return call->Finish(Overloaded(absl::StrCat("too many queries wait on node ",
                                                 self_.introduction.node, "; ask again later")));
