@@ -1,7 +1,7 @@
-// ActivationShard: what an activation can ask of the shard that its actor belongs to.
+// ActivationShard: the part of a ServingShard that its activations see.
 //
-// The members lie below the activation, and never call it, except to take its changes. The virtual
-// functions lead up to the ServingShard.
+// It owns the objects that lie below the activations, such as ShardCommits. Its virtual functions
+// are all that an activation can ask of the ServingShard above it.
 //
 // Used on one event loop only. Belongs to one epoch, and outlives the activation.
 #pragma once

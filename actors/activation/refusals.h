@@ -1,9 +1,12 @@
 // ActorRefusals: the reasons for which an active actor does not take a call.
 //
-// A new reason is one more check in this class, and one more line in Check() or CheckRoom(). A
-// check returns its refusal, which is an error or Moved, and Activation::Deliver() answers the call
-// with it. Only the reasons that must hold without loading the actor are elsewhere: the caller's
-// rights and unknown methods in shard/call_checks.h, and the shard's moves in shard/admission.h.
+// A check returns its refusal, which is an error or Moved, and Activation::Deliver() answers the
+// call with it. A new reason is one more check here, and one more line in Check(), or in
+// CheckRoom() if it is a limit that a retry may find room under.
+//
+// These checks run when a call arrives, and not again when its turn comes. A limit on what a turn
+// may save belongs in turn_memory.h. docs/architecture.md lists the checks that come before the
+// actor is loaded.
 //
 // Lives on the stack of the activation's event loop.
 #pragma once
@@ -34,14 +37,13 @@ CallRefusal CheckTimeLeft(const ActorSelf& self, InboundCall& call, absl::Time n
 
 class ActorRefusals {
  public:
-  // `pausing` is true if the actor waits for a time slice.
   struct Of {
     ActorSelf& self;
     const KeptState& kept;
     const Mailbox& mailbox;
     const Failures& failures;
     const RunMonitor& monitor;
-    bool pausing;
+    bool pausing;  // It waits for a time slice.
   };
   explicit ActorRefusals(Of actor) : actor_(actor), self_(actor.self) {}
 

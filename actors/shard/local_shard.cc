@@ -45,7 +45,9 @@ CallOutcome LocalShard::AnswerWithoutServing(absl::Time now, const InboundCall& 
     return AnswerSalvage(replica_, worker_.map(), call.params(),
                          [&] { Do([&](auto& out) { replica_.Salvage(now, out); }); });
   }
-  return Moved{worker_.map().version, std::string(replica_.Admit(CallKind::kReadOnly).message())};
+  const absl::Status admitted = replica_.Admit(CallKind::kReadOnly);
+  return Moved{worker_.map().version, admitted.ok() ? "the shard is beginning a new epoch"
+                                                    : std::string(admitted.message())};
 }
 
 // ---- Maps, messages and time

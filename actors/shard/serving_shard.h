@@ -1,7 +1,8 @@
 // ServingShard: runs the actors of a shard, for one epoch in which this replica is its primary.
 //
 // It admits calls, or *parks* them while the shard starts or moves (admission.h), and gives them to
-// the activations of their actors. Beside the members of ActivationShard, it has:
+// the activations of their actors. Its base class ActivationShard has `commits`, `cold`,
+// `space` and the phase. Beside these, it has:
 //   Activations         the actors that are active
 //   ShardChannels       the messages from and to other shards, and the calls of clients
 //   Waker               activates the actors for which no caller waits
