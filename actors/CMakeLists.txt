@@ -13,7 +13,7 @@ troupe_layer(actors DEPENDS troupe::membership
     calls/call_fingerprint.h calls/generated.h calls/known_fields.h
     calls/ref_message.h names/actor_name.h names/big_endian.h names/child_key.h names/long_poll_ids.h
     names/observer_key.h names/pool_key.h names/renamed.h names/row_id.h names/shard_of.h names/varint.h
-    program/program_command.h program/settings.h
+    calls/session_call.h program/program_command.h program/settings.h
     calls/limits.h calls/values.h schemas/secrets.h schemas/unknown_fields.h schemas/value_form.h)
 
 # For programs that call actors but are no nodes: leaves out the libraries that only nodes need.

@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/proxied_call.h"
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
@@ -78,7 +79,10 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   header.metadata = metadata.And(options.metadata);
   header.is_read = options.is_read;
   if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
-  if (options.id) header.id = ClientCall{*options.id, kChosenId};
+  if (options.id) {
+    header.id = ClientCall{*options.id, kChosenId};
+    ProxyIfOfSession(header);
+  }
   const absl::Time now = router_.host_.clock().Now();
   return router_.Begin(owner_, std::move(header), std::move(params), now,
                        now + std::min(options.TimeLimit(), kDeadlineMax));
@@ -105,8 +109,10 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   if (waits_for_news && outstanding() >= kOutstandingMax / 2)
     deadline = std::min(deadline, now + kDeadlineWithoutWait);
 
+  // The call of a session has no order, and must not hold up those of other principals (C25).
+  const bool is_alone = waits_for_news || header.sending.sender.hi == kSessionSender;
   Call& call = calls_.Add(owner, std::move(header), std::move(params),
-                          waits_for_news ? OpenCalls::Order::kAlone : OpenCalls::Order::kInLane);
+                          is_alone ? OpenCalls::Order::kAlone : OpenCalls::Order::kInLane);
   call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
   call.started = now;
   call.deadline = deadline;

@@ -5,6 +5,7 @@
 #include "troupe/actors/calls/call_fingerprint.h"
 #include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/late_calls.h"
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -19,6 +20,9 @@ namespace {
 // A receiver sees only a part of a frame's delay, so a retry may arrive after its deadline and
 // still seem to be in time. The shard must know its sender until then.
 constexpr absl::Duration kSenderKeptBeyondDeadline = absl::Minutes(1);
+// A proxy or a frozen node may hold a request for long. So a new primary, which does not know the
+// `idempotency_ttl` of a session's calls, keeps the session for the default of that (C25).
+constexpr absl::Duration kLoadedSessionKept = absl::Minutes(10);
 constexpr absl::Duration kSweepSendersEvery = absl::Seconds(10);
 constexpr size_t kSlotsMax = 1 << 17;  // Twice as many calls as a Router leaves open.
 // When room is short, the calls of senders with more slots than this are sent back first.
@@ -45,10 +49,27 @@ bool Overtakes(const CallSlot& slot) {
   return slot.stored != nullptr || (slot.changes && (slot.admitted || slot.open != nullptr));
 }
 
-// Returns the idempotency key of the call, or null if it has none.
+bool IsSession(const Id128& sender) { return sender.hi == kSessionSender; }
+
+// Makes a session that of the call's principal, so that no other reads or ends its calls (C25).
+void BindSession(CallHeader& call) {
+  const Id128 principal = PrincipalOf(call);
+  Id128& sender = call.sending.sender;
+  sender.lo = DerivedId(sender, {}, principal.lo, 0, principal.hi).lo;
+}
+
+// Returns the idempotency key under which the answer of the call is stored. Returns null if the
+// call has none, or has a session, in which its slot has the answer.
 const Id128* KeyIn(const CallHeader& call) {
-  const auto* id = std::get_if<ClientCall>(&call.id);
-  return id != nullptr && id->sequence == kChosenId ? &id->client : nullptr;
+  if (!HasKey(call.id) || IsSession(call.sending.sender)) return nullptr;
+  return &std::get<ClientCall>(call.id).client;
+}
+
+// Returns true if the session has ended the call, or has given its number to another one.
+bool ConflictsWithSession(const auto& session, const Sending& sending) {
+  if (sending.sequence < session.taken) return true;
+  const auto slot = FindSlot(session.slots, sending.sequence);
+  return slot != session.slots.end() && slot->second.lane != sending.lane;
 }
 
 CallFingerprint FingerprintOfCall(const InboundCall& call) {
@@ -151,7 +172,8 @@ void ClientCalls::LoadSenders() {
     SenderOf({taken.epoch, id}).taken = taken.seq;
   });
   // The log has no deadlines of senders, so assume the latest that is possible.
-  for (auto& [id, sender] : senders_) sender.deadline = clock_.Now() + kDeadlineMax;
+  for (auto& [id, sender] : senders_)
+    sender.deadline = clock_.Now() + (IsSession(sender.id) ? kLoadedSessionKept : kDeadlineMax);
 }
 
 bool ClientCalls::Reopen(InboundCall& cut) {
@@ -172,6 +194,7 @@ bool ClientCalls::Reopen(InboundCall& cut) {
 bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   CallHeader& header = call->ChangeHeader();
   Sending& sending = header.sending;
+  if (IsSession(sending.sender) && !sending.taken) BindSession(header);
   Sender* const known_sender = SenderFor(header);
   if (known_sender == nullptr)
     return TurnAway(*call,
@@ -183,12 +206,18 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   // This sending was admitted before, and returns from the mailbox of an activation that has ended.
   if (std::exchange(sending.taken, true)) return IsNext(sender, sending) || out_of_order();
   // A late sending may belong to a call whose answer is already deleted, and would run it again
-  // (C7).
-  if (sender.id.hi != sending.sender.hi ||
-      ((sending.number <= sender.taken || sending.sequence < sender.first_open) &&
-       !Mutated(kLateSendingTaken)))
-    return TurnAway(*call, Moved{0, "a later sending of its caller has arrived first"});
-  sender.taken = sending.number;
+  // (C7). The sendings of a session have no order, so its `taken` is its oldest open call (C25).
+  if (IsSession(sender.id) && IsSession(sending.sender)) {
+    if (ConflictsWithSession(sender, sending) && !Mutated(kLateSendingTaken))
+      return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
+    sender.taken = std::max(sender.taken, sending.first_open);
+  } else {
+    if (sender.id.hi != sending.sender.hi ||
+        ((sending.number <= sender.taken || sending.sequence < sender.first_open) &&
+         !Mutated(kLateSendingTaken)))
+      return TurnAway(*call, Moved{0, "a later sending of its caller has arrived first"});
+    sender.taken = sending.number;
+  }
   Release(sender, sending);
   if (!IsNext(sender, sending)) return out_of_order();
   if (!HasRoom(sender, sending))
@@ -199,7 +228,7 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
     // The id will name the run. So replace the id that the client has stated by the one under which
     // the shard knows the call.
     if (auto* id = std::get_if<ClientCall>(&header.id)) {
-      *id = KeyIn(header) == nullptr
+      *id = !HasKey(header.id)
                 ? ClientCall{sending.sender, std::min(sending.sequence, kChosenId - 1)}
                 : ClientCall{NameOfKey(id->client, header), kChosenId};
     }
@@ -374,6 +403,10 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
                                         .kind = key ? Letter::Kind::kKey : Letter::Kind::kStored,
                                         .note = BytesOfNote(note)}));
   if (key == nullptr) {
+    if (IsSession(sender.id)) {  // It stands for the key, and so must last as long.
+      sender.deadline =
+          std::max(sender.deadline, clock_.Now() + idempotency_ttl - kSenderKeptBeyondDeadline);
+    }
     Keep(sender, sender.slots[call.sending.sequence], &stored);
     if (CostOf(sender.slots.size(), sender.result_bytes) > sender.charged) Charge(sender);
     return;

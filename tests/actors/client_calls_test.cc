@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/caller_address.h"
 #include "troupe/actors/calls/proxied_call.h"
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/status.h"
@@ -185,6 +186,75 @@ TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
     Pass(kDeadlineDefault + absl::Seconds(25));
     EXPECT_EQ(Send({.sender = client, .number = 2 * step, .sequence = 1}, keyed), "stored");
   }
+}
+
+class SessionCallsTest : public ClientCallsTest {
+ protected:
+  static CallHeader HeaderOf(uint64_t number, uint64_t oldest, const char* token, uint64_t key) {
+    SendOptions options{.metadata = {{kAuthorization, token}}};
+    SetSessionCall({.session = 7, .number = number, .oldest = oldest}, options);
+    CallHeader header{
+        .actor = {}, .id = ClientCall{{key, number}, kChosenId}, .metadata = options.metadata};
+    ProxyIfOfSession(header);
+    return header;
+  }
+  // Returns "conflict" if the session has ended the call, or has another with its number.
+  std::string Call(uint64_t number, uint64_t oldest, const char* token = "ann", uint64_t key = 0) {
+    const CallHeader header = HeaderOf(number, oldest, token, key);
+    const std::string outcome = Send(header.sending, header);
+    return outcome.starts_with("RetryMismatch") ? "conflict" : outcome;
+  }
+};
+
+TEST_F(SessionCallsTest, CallsRunOnceInAnyOrder) {
+  for (const uint64_t number : {3, 1, 2}) EXPECT_EQ(Call(number, 1), "ran");
+  EXPECT_EQ(Call(5, 4), "ran");
+  FailOver();
+  EXPECT_EQ(Call(4, 1), "ran");
+  EXPECT_EQ(Call(5, 1), "stored");
+}
+
+TEST_F(SessionCallsTest, AnEndedCallDoesNotRunAgainOnANewPrimary) {
+  for (const bool without : MutationOffAndOn()) {
+    const Mutating mutating(kLateSendingTaken, without);
+    const char* const token = without ? "bob" : "ann";
+    EXPECT_EQ(Call(1, 1, token), "ran");
+    EXPECT_EQ(Call(2, 2, token), "ran");
+    FailOver();
+    EXPECT_EQ(Call(1, 1, token), without ? "ran" : "conflict");
+  }
+}
+
+TEST_F(SessionCallsTest, KeepsOneAnswerHoweverManyCallsItMakes) {
+  for (uint64_t number = 1; number < 100'000; ++number) ASSERT_EQ(Call(number, number), "ran");
+  FailOver();
+  EXPECT_EQ(stored_.size(), 1u);
+}
+
+TEST_F(SessionCallsTest, ANumberBelongsToOneKeyOfOnePrincipal) {
+  EXPECT_EQ(Call(1, 1), "ran");
+  FailOver();
+  EXPECT_EQ(Call(1, 1, "ann", /*key=*/5), "conflict");
+  EXPECT_EQ(Call(1, 1, "eve"), "ran");
+  EXPECT_EQ(Call(9, 9, "eve"), "ran");
+  EXPECT_EQ(Call(1, 1), "stored");
+}
+
+TEST_F(SessionCallsTest, IsForgottenWhenTheKeyOfItsLastCallWouldBe) {
+  Call(1, 1);
+  Call(2, 2);
+  Pass(idempotency_ttl_ - absl::Seconds(1));
+  EXPECT_EQ(Call(1, 1), "conflict");
+  FailOver();
+  Pass(absl::Minutes(10));
+  EXPECT_EQ(Call(1, 1), "conflict");
+  Pass(absl::Minutes(2));
+  FailOver();
+  EXPECT_THAT(stored_, ::testing::IsEmpty());
+}
+
+TEST_F(SessionCallsTest, LeavesNoEntryInTheMetadataOfItsCalls) {
+  EXPECT_EQ(HeaderOf(1, 1, "ann", 0).metadata, (CallMetadata{{kAuthorization, "ann"}}));
 }
 
 TEST_F(ClientCallsTest, AnInterruptedCallIsNotOpenedTwice) {

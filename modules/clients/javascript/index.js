@@ -4,6 +4,7 @@
 import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js";
 import { Refs, countdown, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
 import { toJson } from "./schema.js";
+import { Sessions } from "./sessions.js";
 import { Copier } from "./silence.js";
 import { TokenCache, claimsOf, isExpired } from "./tokens.js";
 
@@ -35,6 +36,10 @@ export class Client {
   #tokens;
   #downloads = 0; // Answers that have begun to arrive.
   #isPublic = false; // The nodes' URLs lead to public ports.
+  #sessions = new Sessions();
+  // By the id of a cluster. It never changes, because a call that is sent both with and without its
+  // session would run twice.
+  #hasSessions = new Map();
   #refs = new Refs(this.#call.bind(this), this.#fetchSchema.bind(this));
   #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
   #left = new Set(); // The clusters that the client has taken to have ended.
@@ -98,7 +103,29 @@ export class Client {
     const schema = await within(wait, limits.signal, "the cluster", this.#refs.loadSchema());
     await this.#refs.checkParams(path, request.body);
     limits.ofSchema = schema.deadlineOf(path);
-    return this.#refs.resultsOf(path, this.#send(path, request, limits, objectOf));
+    const inSession = (options.idempotencyKey ?? null) === null && !schema.isReadOnly(path);
+    const answer = inSession
+      ? this.#sendInSession(path, request, limits)
+      : this.#send(path, request, limits, objectOf);
+    return this.#refs.resultsOf(path, answer);
+  }
+
+  // For a call with an idempotency key that nobody uses once this has ended.
+  async #sendInSession(path, request, limits) {
+    const call = this.#sessions.begin();
+    request.session = call.header;
+    try {
+      return await this.#send(path, request, limits, objectOf);
+    } catch (error) {
+      if (error?.status === 409 && problems.has(error)) {
+        // A copy of this process, as from the snapshot of a machine, uses the session, too.
+        this.#sessions.leave(call);
+        error.kind = "disconnected";
+      }
+      throw error;
+    } finally {
+      this.#sessions.end(call);
+    }
   }
 
   #fetchSchema() {
@@ -197,6 +224,11 @@ export class Client {
       const left = () => Math.min(Math.max(end - performance.now(), 1), longestNodeTimeout);
       const wait = Math.min(Math.max(now - start, shortestWait), longestWait);
       headers["Troupe-Cluster"] = this.#cluster;
+      if (request.session && this.#hasSessions.get(this.#cluster)) {
+        headers["Troupe-Session"] = request.session;
+      } else if (tries > 1) {
+        delete headers["Troupe-Session"];
+      }
       let copies = 0;
       const init = () => {
         if (++copies > 1) history.mayHaveRun ||= request.method === "POST";
@@ -206,7 +238,7 @@ export class Client {
           const most = (timeout === undefined && !refused && ofSchema) || Infinity;
           headers["Request-Timeout"] = (Math.min(left(), most) / 1_000).toFixed(3);
         }
-        return { ...request, headers, redirect: "manual" };
+        return { method: request.method, headers, body: request.body, redirect: "manual" };
       };
       const connection = new AbortController();
       const answered = new AbortController();
@@ -368,6 +400,7 @@ export class Client {
       }
       this.#cluster = chosen[0].cluster;
       this.#isPublic = chosen[0].public === true;
+      this.#hasSessions.set(this.#cluster, chosen[0].sessions === true);
       this.#members = new Set(this.#nodes.filter((node) => chosen.some((a) => knows(a, node))));
     }
     if (this.#doubted !== undefined || failed.has(this.#nodes[this.#current])) {

@@ -59,6 +59,7 @@ function objectOf(map, name) {
 
 export class Schema {
   #methods = new Map();
+  #readOnly = new Set();
   #components;
   #actorAt;
   #complete;
@@ -69,6 +70,7 @@ export class Schema {
   constructor(document, actorAt) {
     for (const [path, item] of Object.entries(document.paths)) {
       this.#methods.set(nameOf(path.slice(1)), item.post);
+      if (item.get) this.#readOnly.add(nameOf(path.slice(1)));
     }
     this.#components = document.components.schemas;
     this.#actorAt = actorAt;
@@ -102,6 +104,10 @@ export class Schema {
     const parameters = this.#methods.get(nameOf(path))?.parameters;
     const seconds = parameters?.find(({ name }) => name === "Request-Timeout")?.schema.default;
     return seconds && 1_000 * seconds;
+  }
+
+  isReadOnly(path) {
+    return this.#readOnly.has(nameOf(path));
   }
 
   // Whether the method only reads, and does not wait for a workflow.

@@ -36,6 +36,7 @@ class Proxy(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}{prefix}"
         self.faults = {}  # For the last part of a path, the faults of its next requests.
         self.requests = []  # The last part of the path, and the headers.
+        self.identity = {}  # Replaces members of the answer to /identity.
         self.era = 0  # Connections of an earlier era stay open, but nothing passes.
         self.ended = threading.Event()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
@@ -83,6 +84,7 @@ class _Handler(BaseHTTPRequestHandler):
             document = json.loads(body)
             if name == "identity":
                 document["nodes"] = ["127.0.0.1:1", "node2.invalid:7100"]  # Out of reach.
+                document.update(proxy.identity)
             else:
                 kinds.add_to(document)
             body = json.dumps(document).encode()

@@ -104,6 +104,44 @@ class Cases:
         for _ in range(2):
             self.assertEqual(self.deposit(idempotency_key=self.key), {"balance": 1})
 
+    # ---- Sessions
+
+    def sessions(self, name):
+        """Returns the session, the number and the oldest open call of each request."""
+        parts = (headers["Troupe-Session"].split() for headers in self.sent(name))
+        return [(session, int(number), int(oldest)) for session, number, oldest in parts]
+
+    def test_a_retry_keeps_its_number_and_the_next_call_frees_its_answer(self):
+        self.faults("deposit", [Fault(502)])
+        self.assertEqual([self.deposit(), self.deposit()], [{"balance": 1}, {"balance": 2}])
+        name = self.sessions("deposit")[0][0]
+        self.assertEqual(set(self.sessions("deposit")), {(name, 1, 1), (name, 2, 2)})
+
+    def test_a_call_that_was_given_up_holds_nothing_back(self):
+        self.deposit()
+        self.faults("deposit", repeat(Fault(502)))
+        self.assertEqual(self.deposit(timeout=0.2)["kind"], "disconnected")
+        self.faults("deposit", [])
+        self.deposit()
+        self.assertEqual(max(self.sessions("deposit"))[1:], (3, 3))
+
+    def test_a_key_of_the_program_has_no_session(self):
+        self.deposit(idempotency_key=self.key)
+        self.assertNotIn("Troupe-Session", self.sent("deposit")[0])
+
+    def test_a_cluster_without_sessions_gets_only_keys(self):
+        self.proxy.identity = {"sessions": None}
+        self.faults("deposit", [Fault(502)])
+        self.assertEqual(self.deposit(), {"balance": 1})
+        self.assertFalse(any("Troupe-Session" in headers for headers in self.sent("deposit")))
+
+    def test_a_session_that_another_process_uses_too_is_left(self):
+        self.deposit()
+        self.faults("deposit", [problem(409)])
+        self.assertEqual(self.deposit(), error("disconnected", 409))
+        self.deposit()
+        self.assertEqual(len({session for session, _, _ in self.sessions("deposit")}), 2)
+
     # ---- Errors
 
     def test_the_error_of_a_method_is_final(self):

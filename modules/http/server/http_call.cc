@@ -10,6 +10,7 @@
 #include "troupe/actors/names/renamed.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/who_calls.h"
+#include "troupe/http/server/http_session.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/http/server/webhook.h"
@@ -157,8 +158,11 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
     reply.allow = method->read_only ? "GET, HEAD, POST, OPTIONS" : "POST, OPTIONS";
     return reply;
   }
+  has_session = request.session.has_value();
+  std::optional<HttpReply> wrong_session;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  options = OptionsOf(request, identify);
+                 wrong_session = ReadSession(request, calls.map()->format_level, options);
                  actor = {schema->id(), UserKey(request.path[2])};
                  if (actor.key.size() > kKeyBytesMax) {
                    Throw(Failed(absl::StrCat("the key has ", actor.key.size(), " bytes; at most ",
@@ -170,6 +174,7 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
                })) {
     return Problem(400, Words(*e));
   }
+  if (wrong_session) return wrong_session;
   // A service signs each attempt again, so only the body of a retry stays the same.
   if (request.is_webhook() && options.id) {
     const Id128 hash = HashedId(body);
@@ -187,8 +192,9 @@ kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& p
     if (answer) return answer(std::move(results));
     return HttpReply{.body = calls.ResultsOf(*method, std::move(results))};
   };
-  auto fail = [&host, &calls, schema = schema, method = method,
+  auto fail = [&host, &calls, schema = schema, method = method, has_session = has_session,
                late = host.clock().Now() + limit * 0.9](kj::Exception&& e) {
+    if (auto conflict = has_session ? SessionConflictOf(e) : std::nullopt) return *conflict;
     return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
   };
   auto reply = calls.Send(*method, actor, std::move(params), std::move(options))

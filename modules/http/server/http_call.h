@@ -46,6 +46,7 @@ struct HttpCall {
   ActorId actor = {};
   Payload params = {};
   SendOptions options = {};
+  bool has_session = false;
 };
 
 // Answers GET /topics/TYPE/NAME with server-sent events. If `wrap` is set, they come from the

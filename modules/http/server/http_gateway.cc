@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
 #include "troupe/http/server/http_origins.h"
@@ -161,7 +162,10 @@ HttpReply HttpGateway::ShowIdentity() {
     if (node.state == NodeState::kLeft) continue;
     nodes.insert(nodes.end(), node.addresses.begin(), node.addresses.end());
   }
-  return {.body = Json::Object({{"cluster", map->cluster.ToString()}, {"nodes", nodes}}).text()};
+  const Json identity = Json::Object({{"cluster", map->cluster.ToString()},
+                                      {"nodes", nodes},
+                                      {"sessions", map->format_level >= kLevelOfSessions}});
+  return {.body = identity.text()};
 }
 
 std::optional<HttpReply> HttpGateway::WhyNotThisCluster(const HttpRequest& request) {

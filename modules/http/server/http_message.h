@@ -52,6 +52,7 @@ struct HttpRequest {
   std::string content_type;
   std::string token;  // From "Authorization: Bearer TOKEN".
   std::string idempotency_key;
+  std::optional<std::string> session;  // The header Troupe-Session: see http_session.h.
   std::string traceparent;
   std::string origin;  // The web site whose script sends the request. Empty if none does.
   std::string last_event_id;

@@ -49,7 +49,7 @@ void LetScriptRead(const HttpRequest& request, HttpReply& reply) {
       "Access-Control-Allow-Methods: GET, HEAD, POST, DELETE\r\n"
       "Access-Control-Allow-Headers: Authorization, Content-Type, Idempotency-Key, Last-Event-ID, "
       "Request-Timeout, Traceparent, Tracestate, Troupe-Cluster, "
-      "Troupe-Fail-Fast\r\n"
+      "Troupe-Fail-Fast, Troupe-Session\r\n"
       "Access-Control-Max-Age: 600\r\n";
 }
 

@@ -199,6 +199,7 @@ void ReadKnownHeaders(HttpRequest& request) {
     if (request.idempotency_key.empty()) request.idempotency_key = request.Header("webhook-id");
   }
   for (const auto& [name, value] : request.headers) {
+    if (name == "troupe-session" && !request.session) request.session = request.Header(name);
     // The caller would rely on a key that protects nothing.
     if (name == "idempotency-key" && request.idempotency_key.empty())
       request.mistake = Expected("header Idempotency-Key", "random characters", value);

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/ref.h"
+#include "troupe/http/server/http_session.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/rpc/status.h"
@@ -45,7 +46,10 @@ kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, HttpCall 
       [](auto&& results) {
         return HttpReply{.body = Json::Object({{"number", results.getFirst()}}).text()};
       },
-      [](kj::Exception&& e) { return ProblemOf(e, false); });
+      [has_session = call.has_session](kj::Exception&& e) {
+        if (auto conflict = has_session ? SessionConflictOf(e) : std::nullopt) return *conflict;
+        return ProblemOf(e, false);
+      });
 }
 
 TopicEvents::Judge HttpTopics::JudgeOf(ActorId topic, CallMetadata reader) {

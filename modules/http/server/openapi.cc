@@ -317,6 +317,15 @@ Json IdempotencyParameter() {
             {"schema", OfType("string").Add({{"maxLength", 256}})}});
 }
 
+Json SessionParameter() {
+  const Json schema = OfType("string").Add({{"pattern", "^[-_0-9A-Za-z]{20,64} [0-9]+ [0-9]+$"}});
+  return HeaderParameter("Troupe-Session")
+      .Add({{"description",
+             "A session, the number of the call, and that of the oldest open call. Lets nodes "
+             "forget the idempotency keys of earlier calls."},
+            {"schema", schema}});
+}
+
 Json TimeoutParameter(std::optional<absl::Duration> deadline) {
   const double seconds = absl::ToDoubleSeconds(deadline.value_or(kDeadlineDefault));
   const Json schema =
@@ -361,6 +370,7 @@ Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool re
     }
   } else {
     parameters.push_back(IdempotencyParameter());
+    parameters.push_back(SessionParameter());
   }
   Json out = BeginOperation(absl::StrCat(type.name(), ".", method.name, reads ? ".get" : ""),
                             type.name(), parameters);
@@ -389,8 +399,9 @@ Json PublishTo(const TypeSchema& language, const TypeSchema::Method& method, Ope
   const Json number = Json::Object({{"number", OfType("integer").Add({{"minimum", 1}})}});
   const Json results =
       OfType("object").Add({{"properties", number}, {"required", JsonList{"number"}}});
-  Json operation = BeginOperation(absl::StrCat("topics.", language.name(), ".", method.name),
-                                  "topics", {TimeoutParameter({}), IdempotencyParameter()});
+  Json operation =
+      BeginOperation(absl::StrCat("topics.", language.name(), ".", method.name), "topics",
+                     {TimeoutParameter({}), IdempotencyParameter(), SessionParameter()});
   operation.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))},
                  {"responses", CallResponses(results)}});
   return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"post", operation}});

@@ -1,5 +1,6 @@
 // Fuzzes the head and the body of an HTTP request. How the bytes are cut must change nothing.
 #include "fuzz.h"
+#include "troupe/http/server/http_session.h"
 #include "troupe/http/server/http_syntax.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -13,6 +14,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   HttpRequest request;
   if (head == 0 || ReadHead(input.substr(0, head), request)) return 0;
+  if (const auto call = ParseSessionHeader(request.session.value_or(""))) {
+    fuzz::Require(call->oldest > 0 && call->oldest <= call->number &&
+                      call->number - call->oldest < kSessionWindow,
+                  "a session's open calls are bounded");
+  }
   input.remove_prefix(head);
   HttpBody whole(request, kBodyBytesMax), cut(request, kBodyBytesMax);
   size_t used = cut.Take("");

@@ -1,5 +1,6 @@
 #include "troupe/public_port/worker/public_description.h"
 
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/json_text.h"
@@ -16,8 +17,10 @@ std::string PublicIdOf(const ClusterState& map) {
 HttpReply ShowPublicIdentity(PublicWorker& worker) {
   const SharedMap map = worker.calls.map();
   if (map == nullptr) return NoMapYet();
-  const Json identity = Json::Object(
-      {{"cluster", PublicIdOf(*map)}, {"nodes", std::vector<std::string>()}, {"public", true}});
+  const Json identity = Json::Object({{"cluster", PublicIdOf(*map)},
+                                      {"nodes", std::vector<std::string>()},
+                                      {"public", true},
+                                      {"sessions", map->format_level >= kLevelOfSessions}});
   return {.body = identity.text()};
 }
 

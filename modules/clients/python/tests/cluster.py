@@ -44,10 +44,17 @@ class Cluster:
     """Nodes of one program. Use it in a `with` statement."""
 
     def __init__(
-        self, name: str, nodes: int = 1, certs: str = "", patient: bool = True, public: tuple = ()
+        self,
+        name: str,
+        nodes: int = 1,
+        certs: str = "",
+        patient: bool = True,
+        public: tuple = (),
+        settings: tuple = (),
     ) -> None:
         """With the settings in `public`, the nodes also have public ports, at `public_urls`."""
         self._public = public
+        self._settings = settings
         self._public_ports = free_ports(nodes if public else 0)
         self.public_urls = [f"http://127.0.0.1:{port}" for port in self._public_ports]
         self._patient = patient
@@ -62,7 +69,7 @@ class Cluster:
     def _start(self, i: int) -> subprocess.Popen:
         addresses = [f"127.0.0.1:{port}" for port in self._ports]
         command = [self._program, "--name", f"n{i}", "--listen", addresses[i]]
-        command += ["--join", ",".join(addresses), "--expect", str(len(addresses))]
+        command += ["--join", ",".join(addresses), "--expect", str(len(addresses)), *self._settings]
         if self._patient:
             # Busy machines do not cause false alarms, and killed nodes are noticed at once.
             command += ["--profile", "ci", "--scale", "4", "--trust-refused"]

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import re
 import time
-import uuid
 from contextlib import suppress
 from numbers import Real
 from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
@@ -62,13 +62,14 @@ class _Client:
             params, timeout = {**params, "timeout": timeout}, None
         deadline = begun + (self._timeout if timeout is None else _checked(timeout))
         body = json.dumps(schema.to_json(known.params, params, f"{type}.{name}"))
-        once = idempotency_key or uuid.uuid4().hex
+        once = idempotency_key or os.urandom(16).hex()
         headers = {} if known.read_only else {"Idempotency-Key": once}
         path = f"{_path(area, type, key)}/{quote(name)}"
         patient = self._is_patient and timeout is None
         request = Request("POST", path, deadline, headers, body.encode(), patient)
+        in_session = not known.read_only and idempotency_key is None
         try:
-            answer = await self._nodes.ask(request)
+            answer = await (self._nodes.ask_in_session if in_session else self._nodes.ask)(request)
         except CallFailed as e:
             if "error" not in e._problem:
                 raise

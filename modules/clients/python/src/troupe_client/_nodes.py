@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 from ._errors import NoAnswer, NotAllowed, Overloaded, TroupeError, error_of, object_in
 from ._http import Connection
 from ._io import Io
+from ._sessions import Sessions
 from ._silence import Patience, first_answer
 from ._tokens import Tokens, claims_of
 
@@ -73,6 +74,7 @@ class Request:
     body: bytes = b""
     patient: bool = False  # An answer that begins by the deadline may take longer.
     token: str = ""
+    session: str = ""  # The header Troupe-Session, for a cluster that has sessions.
     may_have_run: bool = False  # An attempt has had no certain outcome.
 
 
@@ -107,6 +109,10 @@ class Nodes:
         self._lock = threading.Lock()  # Never held while waiting.
         self._cluster = ""  # The id of the cluster, once it is known.
         self._is_public = False  # The URLs lead to public ports.
+        self._sessions = Sessions()
+        # By the id of a cluster. It never changes, because a call that is sent both with and
+        # without its session would run twice.
+        self._has_sessions: Dict[str, bool] = {}
         self._downloads: Set[Connection] = set()  # Their answers have begun to arrive.
         self._members: Set[Node] = set()  # The nodes that are known to have been in the cluster.
         self._left: Set[str] = set()  # The clusters that the client has taken to have ended.
@@ -148,6 +154,21 @@ class Nodes:
                 raise NoAnswer(e.detail, e.status) from None
 
         return await self._with_token(request, attempt, self._fail_fast)
+
+    async def ask_in_session(self, request: Request) -> Dict[str, Any]:
+        """Like ask(), for a call with an idempotency key that nobody uses once this has ended."""
+        self._notice_fork()
+        call, request.session = self._sessions.begin()
+        try:
+            return await self.ask(request)
+        except TroupeError as e:
+            if e.status != 409 or not e._problem:
+                raise
+            # A copy of this process, as from the snapshot of a machine, uses the session, too.
+            self._sessions.leave(call)
+            raise NoAnswer(e.detail, e.status) from None
+        finally:
+            self._sessions.end(call)
 
     async def stream(self, request: Request) -> Connection:
         """Reads a path until a node answers. Returns the connection, which then has the answer.
@@ -200,6 +221,7 @@ class Nodes:
         for connection in inherited.values():
             connection.stream.abandon()
         self._downloads = set()
+        self._sessions = Sessions()
         self._lock = threading.Lock()
         self._io = type(self._io)()
         self._pid = os.getpid()
@@ -252,6 +274,7 @@ class Nodes:
             _LOG.warning("cluster %s has ended; the client goes on with %s", self._cluster, cluster)
             self._left.add(self._cluster)
         self._is_public = answers[node].get("public") is True
+        self._has_sessions.setdefault(cluster, answers[node].get("sessions") is True)
         self._members = {n for n in self._nodes if n in answers or n.authority in addresses}
         self._at, self._doubted, self._cluster = self._nodes.index(node), None, cluster
 
@@ -389,8 +412,11 @@ class Nodes:
     def _text(self, node: Node, request: Request, deadline: float) -> bytes:
         method, path, body = request.method, request.path, request.body
         lines = [f"{method} {node.prefix}{path} HTTP/1.1", f"Host: {node.authority}"]
+        cluster = self._cluster
         if path != _IDENTITY:
-            lines.append(f"Troupe-Cluster: {self._cluster}")
+            lines.append(f"Troupe-Cluster: {cluster}")
+        if request.session and self._has_sessions[cluster]:
+            lines.append(f"Troupe-Session: {request.session}")
         if request.token:
             lines.append(f"Authorization: Bearer {request.token}")
         if method != "GET":
