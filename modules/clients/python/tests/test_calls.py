@@ -143,7 +143,7 @@ class Forks(unittest.TestCase):
             client = AsyncClient(*cluster.urls, timeout=5)
             self.assertEqual(loop.run_until_complete(add(client, "parent")), 1)
             self.assertTrue(in_child(lambda: asyncio.run(child(client)))())
-            with mock.patch("asyncio.open_connection", side_effect=AssertionError):
+            with mock.patch.object(loop, "create_connection", side_effect=AssertionError):
                 self.assertEqual(loop.run_until_complete(add(client, "parent")), 2)
             loop.run_until_complete(client.close())
             loop.close()

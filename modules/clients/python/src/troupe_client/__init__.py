@@ -12,8 +12,8 @@ from ._errors import (
     TroupeError,
     declared_error,
 )
-from ._schema import Record
 from ._topics import Message
+from ._types import Record
 
 __all__ = [
     "Actor",

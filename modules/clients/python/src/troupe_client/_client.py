@@ -16,12 +16,15 @@ from ._actor import Actor, Named, bytes_of
 from ._errors import CallFailed, DeclaredError, TroupeError, declared_error
 from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes, Request
-from ._schema import Record, Schema
+from ._schema import Schema
 from ._tokens import AsyncToken, Token, Tokens
 from ._topics import Feed, Message
+from ._types import Record
 
 _TIMEOUT_DEFAULT = 30.0
 _TIMEOUT_MAX = 300.0  # Nodes allow no more.
+_TO_JSON = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+_IS_PLAIN = re.compile("[-.0-9A-Z_a-z~]*").fullmatch  # Says whether a URL can have a text as it is.
 
 
 class _Client:
@@ -56,15 +59,17 @@ class _Client:
         # Only the schema says whether `timeout` is the time limit, or a parameter of the method.
         begun = time.monotonic()
         limit = timeout if timeout is not None and _is_limit(timeout) else self._timeout
-        schema = await self._schema_with(area, type, method, begun + limit)
+        schema = self._schema
+        if schema is None or not schema.has(area, type, method):
+            schema = await self._schema_with(area, type, method, begun + limit)
         name, known = schema.find(area, type, method)
         if timeout is not None and "timeout" in known.params.fields and "timeout_" not in params:
             params, timeout = {**params, "timeout": timeout}, None
         deadline = begun + (self._timeout if timeout is None else _checked(timeout))
-        body = json.dumps(schema.to_json(known.params, params, f"{type}.{name}"))
+        body = _TO_JSON(schema.to_json(known.params, params, f"{type}.{name}"))
         once = idempotency_key or os.urandom(16).hex()
         headers = {} if known.read_only else {"Idempotency-Key": once}
-        path = f"{_path(area, type, key)}/{quote(name)}"
+        path = f"{_path(area, type, key)}/{_quoted(name)}"
         patient = self._is_patient and timeout is None
         request = Request("POST", path, deadline, headers, body.encode(), patient)
         in_session = not known.read_only and idempotency_key is None
@@ -265,7 +270,11 @@ class AsyncTopic(Named):
 
 
 def _path(area: str, type: str, key: str) -> str:
-    return f"/{area}/{quote(type, safe='')}/{quote(bytes_of(key), safe='')}"
+    return f"/{area}/{_quoted(type)}/{_quoted(key)}"
+
+
+def _quoted(text: str) -> str:
+    return text if _IS_PLAIN(text) else quote(bytes_of(text), safe="")
 
 
 def _is_limit(timeout: object) -> bool:

@@ -88,7 +88,7 @@ def object_in(body: bytes, *members: str) -> Optional[Dict[str, Any]]:
         value = json.loads(body)
     except ValueError:
         return None
-    return value if isinstance(value, dict) and all(name in value for name in members) else None
+    return value if isinstance(value, dict) and all(map(value.__contains__, members)) else None
 
 
 def error_of(url: str, status: int, body: bytes) -> TroupeError:

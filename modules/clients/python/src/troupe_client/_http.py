@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
 import time
-from typing import Dict, List, Optional
+from typing import List, Optional, Union
 
 from ._io import Stream
 
-_LINE_BYTES_MAX = 64 << 10
+_LINE_BYTES_MAX = 64 << 10  # Also of a whole head.
+_END_OF_HEAD = re.compile(rb"\n\r?\n").search
+_STATUS = re.compile(rb"HTTP/1\.[^ \n]* (\d{3})").match
+_HEADERS = re.compile(rb"\n(content-type|content-length|transfer-encoding|connection):(.*)").findall
 
 
 class Connection:
@@ -42,19 +46,28 @@ class Connection:
         """Reads the status and the headers of the answer."""
         self.status = 0
         while self.status < 200:  # Proxies may send interim answers.
-            version, _, rest = (await self._line()).partition(b" ")
-            if not version.startswith(b"HTTP/1.") or not rest[:3].isdigit():
-                raise ConnectionError("the answer is not HTTP")
-            self.status = int(rest[:3])
-            headers: Dict[bytes, bytes] = {}
-            while line := await self._line():
-                name, _, value = line.lower().partition(b":")
-                headers[name] = value.strip()
-        self.content_type = headers.get(b"content-type", b"")
-        self._chunked = headers.get(b"transfer-encoding") == b"chunked"
+            while not (end := _END_OF_HEAD(self._received)):
+                if b"\n" in self._received:
+                    _status_in(self._received)
+                await self._receive_more_of_line()
+            head = bytes(self._received[: end.start()])
+            del self._received[: end.end()]
+            self.status = _status_in(head)
+        headers = dict(_HEADERS(head.lower()))
+        self.content_type = headers.get(b"content-type", b"").strip()
+        self._chunked = headers.get(b"transfer-encoding", b"").strip() == b"chunked"
         length = b"0" if self.status in (204, 304) else headers.get(b"content-length")
         self._left = 0 if self._chunked else _number(length, 10) if length is not None else None
-        self.reusable = self._left is not None and headers.get(b"connection", b"") != b"close"
+        closes = headers.get(b"connection", b"").strip() == b"close"
+        self.reusable = self._left is not None and not closes
+
+    def whole_body(self) -> Optional[bytes]:
+        """Returns the body, if all of it has come with the head, as that of most answers does."""
+        if self._chunked or self._left != len(self._received):
+            return None
+        body, self._left = bytes(self._received), 0
+        self._received.clear()
+        return body
 
     async def piece(self) -> bytes:
         """Returns the next part of the body, or no bytes at its end."""
@@ -89,12 +102,16 @@ class Connection:
 
     async def _line(self) -> bytes:
         while (end := self._received.find(b"\n")) < 0:
-            if len(self._received) > _LINE_BYTES_MAX:
-                raise ConnectionError("the answer has a line that is too long")
-            await self._receive()
+            await self._receive_more_of_line()
         line = bytes(self._received[:end]).rstrip(b"\r")
         del self._received[: end + 1]
         return line
+
+    async def _receive_more_of_line(self) -> None:
+        if len(self._received) > _LINE_BYTES_MAX:
+            raise ConnectionError("the answer has a line that is too long")
+        if not await self._receive():
+            raise ConnectionError("the node has closed the connection")
 
     async def _receive(self) -> bool:
         data = await self.stream.receive()
@@ -102,6 +119,12 @@ class Connection:
             raise ConnectionError("the node has closed the connection")
         self._received += data
         return bool(data)
+
+
+def _status_in(head: Union[bytes, bytearray]) -> int:
+    if not (found := _STATUS(head)):
+        raise ConnectionError("the answer is not HTTP")
+    return int(found[1])
 
 
 def _number(text: bytes, base: int) -> int:

@@ -7,15 +7,17 @@ runs them at once: they await only the functions of BlockingIo, which block inst
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import socket
 import ssl
 import threading
 import time
 from functools import cached_property
-from typing import Any, Coroutine, Optional, TypeVar, Union
+from typing import Any, Coroutine, List, Optional, TypeVar, Union, cast
 
 _PIECE_BYTES = 64 << 10
+_BUFFERED_BYTES = 2_048  # An idle connection takes so much without waiting.
 _CONNECT_SECONDS = 3.0  # Then another node is tried.
 _ASYNC_CALLS_MAX = 100  # Each call that is under way has a connection of its own.
 
@@ -58,7 +60,8 @@ class BlockingStream:
         self._deadline = deadline
 
     async def send(self, data: bytes) -> None:
-        self._wait_at_most()
+        if len(data) > _BUFFERED_BYTES:
+            self._wait_at_most()
         self._sock.sendall(data)
 
     async def receive(self) -> bytes:
@@ -70,7 +73,8 @@ class BlockingStream:
         """Like receive(), but returns None after so many seconds of silence."""
         if self._deadline is not None and self._deadline < time.monotonic() + seconds:
             return await self.receive()
-        self._sock.settimeout(seconds)
+        if self._sock.gettimeout() != seconds:  # Setting it takes a system call.
+            self._sock.settimeout(seconds)
         try:
             return self._sock.recv(_PIECE_BYTES)
         except socket.timeout as e:
@@ -133,63 +137,110 @@ class BlockingIo:
         time.sleep(seconds)
 
 
-class AsyncStream:
-    """A connection for AsyncClient."""
+class AsyncStream(asyncio.Protocol):
+    """A connection for AsyncClient. One task at a time may use it."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self._reader = reader
-        self._writer = writer
-        self._timer: Optional[asyncio.TimerHandle] = None
-        self._expired = False
+    _transport: asyncio.Transport
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._deadline: Optional[float] = None
+        self._received: List[bytes] = []
+        self._received_bytes = 0
+        self._is_sending = False  # The system has not taken all data yet.
+        self._has_ended = False
+        self._error: Optional[Exception] = None
+        self._waiter: Optional[asyncio.Future[None]] = None
 
     def expire_at(self, deadline: Optional[float]) -> None:
         """Sets the time (time.monotonic()) after which sending and receiving fail."""
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
-        if deadline is not None:
-            left = max(deadline - time.monotonic(), 0)
-            self._timer = asyncio.get_running_loop().call_later(left, self._expire)
+        self._deadline = deadline
 
     async def send(self, data: bytes) -> None:
-        self._writer.write(data)
-        await self._writer.drain()
+        if self._has_ended:
+            raise self._error or ConnectionResetError("the node has closed the connection")
+        self._transport.write(data)
+        while self._is_sending and not self._has_ended:
+            await self._wait(math.inf)
 
     async def receive(self) -> bytes:
         """Returns the next bytes, or none if the other side has closed the connection."""
-        data = await self._reader.read(_PIECE_BYTES)
-        if self._expired:
-            raise socket.timeout("timed out")
-        return data
+        return await self.receive_within(math.inf) or b""
 
     async def receive_within(self, seconds: float) -> Optional[bytes]:
         """Like receive(), but returns None after so many seconds of silence."""
-        receiving = asyncio.ensure_future(self.receive())
-        try:
-            await asyncio.wait([receiving], timeout=seconds)
-        finally:
-            receiving.cancel()
-        if not receiving.done():
-            await asyncio.wait([receiving])  # Only one task may read at a time.
-        return None if receiving.cancelled() else receiving.result()
+        until = time.monotonic() + seconds
+        while not self._received:
+            if self._error is not None:
+                raise self._error
+            if self._has_ended:
+                return b""
+            if not await self._wait(until):
+                return None
+        data = b"".join(self._received)
+        if self._received_bytes > _PIECE_BYTES and not self._has_ended:
+            self._transport.resume_reading()
+        self._received, self._received_bytes = [], 0
+        return data
 
     def close(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-        self._writer.close()
+        self._transport.close()
 
     def abandon(self) -> None:
         """After fork(): gives up the child's part of the connection. The parent notices nothing."""
-        # Closing the writer, as the garbage collector may, would remove the socket from the epoll
-        # object that both processes share. So another file takes the place of the socket.
-        sock = self._writer.get_extra_info("socket")
+        # Closing the transport, as the garbage collector may, would remove the socket from the
+        # epoll object that both processes share. So another file takes the place of the socket.
+        sock = self._transport.get_extra_info("socket")
         if sock is not None and sock.fileno() >= 0:
             with open(os.devnull, "rb") as nothing:
                 os.dup2(nothing.fileno(), sock.fileno(), inheritable=False)
 
-    def _expire(self) -> None:
-        self._expired = True
-        self._writer.transport.abort()
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._received.append(data)
+        self._received_bytes += len(data)
+        if self._received_bytes > _PIECE_BYTES:  # The reader of a topic may be slow.
+            self._transport.pause_reading()
+        self._wake()
+
+    def eof_received(self) -> None:
+        self.connection_lost(None)
+
+    def connection_lost(self, exc: Optional[Exception]) -> None:
+        self._has_ended, self._error = True, exc
+        self._wake()
+
+    def pause_writing(self) -> None:
+        self._is_sending = True
+
+    def resume_writing(self) -> None:
+        self._is_sending = False
+        self._wake()
+
+    async def _wait(self, until: float) -> bool:
+        """Waits for any event. Returns False at once from `until` on, and fails at the deadline."""
+        now = time.monotonic()
+        if self._deadline is not None:
+            if now >= self._deadline:
+                self._transport.abort()
+                raise socket.timeout("timed out")
+            until = min(until, self._deadline)
+        if now >= until:
+            return False
+        self._waiter = self._loop.create_future()
+        timer = self._loop.call_later(until - now, self._wake) if until < math.inf else None
+        try:
+            await self._waiter
+        finally:
+            if timer is not None:
+                timer.cancel()
+        return True
+
+    def _wake(self) -> None:
+        if self._waiter is not None and not self._waiter.done():
+            self._waiter.set_result(None)
 
 
 class AsyncIo:
@@ -213,15 +264,15 @@ class AsyncIo:
         self, host: str, port: int, tls: Optional[ssl.SSLContext], tls_name: str, deadline: float
     ) -> AsyncStream:
         limit = max(min(deadline - time.monotonic(), _CONNECT_SECONDS), 0.001)
-        opening = asyncio.open_connection(
-            host, port, ssl=tls, server_hostname=tls_name if tls else None
+        opening = asyncio.get_running_loop().create_connection(
+            AsyncStream, host, port, ssl=tls, server_hostname=tls_name if tls else None
         )
         try:
-            reader, writer = await asyncio.wait_for(opening, limit)
+            transport, stream = await asyncio.wait_for(opening, limit)
         except asyncio.TimeoutError:  # Not an OSError before Python 3.11.
             raise socket.timeout("timed out") from None
-        _notice_dead_peer(writer.get_extra_info("socket"))
-        return AsyncStream(reader, writer)
+        _notice_dead_peer(transport.get_extra_info("socket"))
+        return stream
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)

@@ -77,6 +77,16 @@ class Request:
     session: str = ""  # The header Troupe-Session, for a cluster that has sessions.
     may_have_run: bool = False  # An attempt has had no certain outcome.
 
+    def __post_init__(self) -> None:
+        self._wall_deadline = time.time() + self.deadline - time.monotonic()
+
+    def is_over(self, grace: float = 0) -> bool:
+        """Says by the wall clock whether the deadline has passed, by more than `grace` seconds.
+
+        The other clock stops while the machine sleeps, but the cluster forgets a key meanwhile.
+        """
+        return time.time() >= self._wall_deadline + grace
+
 
 class Nodes:
     """The nodes of a cluster. Thread-safe.
@@ -288,14 +298,16 @@ class Nodes:
 
     async def _body(self, node: Node, connection: Connection, request: Request) -> bytes:
         """Reads the rest of an answer, and frees its connection."""
-        self._downloads.add(connection)
-        try:
-            answer = await connection.body(_STALLED_SECONDS if request.patient else None)
-        except BaseException:
-            self.drop(connection)
-            raise
-        finally:
-            self._downloads.discard(connection)
+        answer = connection.whole_body()
+        if answer is None:
+            self._downloads.add(connection)
+            try:
+                answer = await connection.body(_STALLED_SECONDS if request.patient else None)
+            except BaseException:
+                self.drop(connection)
+                raise
+            finally:
+                self._downloads.discard(connection)
         self._put_back(node, connection)
         return answer
 
@@ -303,7 +315,6 @@ class Nodes:
         self, request: Request, attempt: Callable[[Node], Awaitable[T]], fail_fast: bool
     ) -> T:
         """Retries a request, with a new token if a node refuses the old one."""
-        is_over = _by_wall_clock(request.deadline)
         request.token = await self.tokens.get(self.io)
         pause = 0.0
         while True:
@@ -327,7 +338,7 @@ class Nodes:
                 # At a public port, an idempotency key belongs to the user. Elsewhere it may belong
                 # to the token, and the call would run again.
                 same_user = claims_of(old).get("sub") == claims_of(request.token).get("sub")
-                if is_over() or (request.may_have_run and not (self._is_public and same_user)):
+                if request.is_over() or (request.may_have_run and not (self._is_public and same_user)):
                     raise refusal
             except Exception as e:
                 if request.may_have_run:
@@ -340,8 +351,6 @@ class Nodes:
         deadline = request.deadline
         pause, pause_max = _PAUSE_SECONDS
         tried = 0
-        is_over = _by_wall_clock(deadline)
-        self._notice_fork()
         while True:
             if self._closed:
                 raise TroupeError("the client is closed")
@@ -352,7 +361,7 @@ class Nodes:
                 if not self._cluster or self._doubted is not None:
                     await self._find_cluster(tried * _IDENTITY_SECONDS, deadline, request.token)
                     node = self._nodes[self._at]
-                    if is_over():
+                    if request.is_over():
                         raise TimeoutError("timed out")
                 result = await attempt(node)
                 self._members.add(node)
@@ -378,19 +387,18 @@ class Nodes:
             if time.monotonic() + seconds >= deadline:
                 raise error
             await self.io.sleep(seconds)
-            if is_over():
+            if request.is_over():
                 raise error
             pause = min(2 * pause, pause_max)
 
     async def _send(self, node: Node, request: Request, deadline: float) -> Connection:
         """Sends a request. Returns a connection on which the head of the answer has arrived."""
         used: List[Connection] = []
-        is_over = _by_wall_clock(deadline)
 
         async def send(idle: Optional[Connection] = None) -> Connection:
             request.may_have_run |= bool(used) and request.method == "POST"
             used.append(idle or await self._connect(node, deadline))
-            if is_over():
+            if request.is_over(deadline - request.deadline):
                 raise TimeoutError("timed out")
             await used[-1].send(self._text(node, request, deadline), deadline)
             return used[-1]
@@ -410,23 +418,25 @@ class Nodes:
                 self.drop(connection)
 
     def _text(self, node: Node, request: Request, deadline: float) -> bytes:
-        method, path, body = request.method, request.path, request.body
-        lines = [f"{method} {node.prefix}{path} HTTP/1.1", f"Host: {node.authority}"]
-        cluster = self._cluster
-        if path != _IDENTITY:
-            lines.append(f"Troupe-Cluster: {cluster}")
+        cluster, body = self._cluster, request.body
+        head = f"{request.method} {node.prefix}{request.path} HTTP/1.1\r\nHost: {node.authority}\r\n"
+        if request.path != _IDENTITY:
+            head += f"Troupe-Cluster: {cluster}\r\n"
         if request.session and self._has_sessions[cluster]:
-            lines.append(f"Troupe-Session: {request.session}")
+            head += f"Troupe-Session: {request.session}\r\n"
         if request.token:
-            lines.append(f"Authorization: Bearer {request.token}")
-        if method != "GET":
+            head += f"Authorization: Bearer {request.token}\r\n"
+        if request.method != "GET":
             left = max(deadline - _LATE_SECONDS - time.monotonic(), 0.001)
-            lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
-            lines.append(f"Request-Timeout: {left:.3f}")
+            head += (
+                f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n"
+                f"Request-Timeout: {left:.3f}\r\n"
+            )
             if self._fail_fast:
-                lines.append("Troupe-Fail-Fast: true")
-        lines += [f"{name}: {value}" for name, value in request.headers.items()]
-        return "\r\n".join(lines).encode() + b"\r\n\r\n" + body
+                head += "Troupe-Fail-Fast: true\r\n"
+        for name, value in request.headers.items():
+            head += f"{name}: {value}\r\n"
+        return f"{head}\r\n".encode() + body
 
     def _checker(self, node: Node, deadline: float) -> Callable[[], Awaitable[None]]:
         """Returns a function that raises OSError unless a node just waits for a slow method."""
@@ -533,12 +543,3 @@ def _tls_context(certs: Optional[str]) -> ssl.SSLContext:
     context = ssl.create_default_context(cafile=str(authority))
     context.load_cert_chain(certificate, key)
     return context
-
-
-def _by_wall_clock(deadline: float) -> Callable[[], bool]:
-    """Returns a function that says whether the deadline (time.monotonic()) has passed.
-
-    That clock stops while the machine sleeps, but the cluster forgets a call's key meanwhile.
-    """
-    wall = time.time() + deadline - time.monotonic()
-    return lambda: time.time() >= wall

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import time
-from contextlib import contextmanager, suppress
-from typing import Awaitable, Callable, Dict, Iterator, Optional, Tuple
+from contextlib import contextmanager, nullcontext, suppress
+from typing import Awaitable, Callable, ContextManager, Dict, Iterator, Optional, Tuple
 
 from ._errors import is_passing
 from ._http import Connection
@@ -24,7 +24,7 @@ class Patience:
     """How long each method may be silent. Slow methods and busy clusters so get few copies."""
 
     def __init__(self) -> None:
-        self._seconds: Dict[str, float] = {}
+        self._seconds: Dict[str, float] = {}  # Of the methods that get more than the least.
         self._bytes_per_second = _BYTES_PER_SECOND[0]
         self._large: Dict[object, int] = {}  # The sizes of large requests that are not answered yet.
 
@@ -32,13 +32,13 @@ class Patience:
     def has_large_requests(self) -> bool:
         return bool(self._large)
 
-    @contextmanager
-    def waiting(self, path: str, body_bytes: int) -> Iterator[float]:
+    def waiting(self, path: str, body_bytes: int) -> ContextManager[float]:
         """Gives the seconds after which a copy is sent. Must last until the answer begins."""
-        usual = max(self._seconds.get(_without_key(path), 0), _COPY_SECONDS)
-        if body_bytes <= _SMALL_BYTES:
-            yield usual
-            return
+        usual = self._seconds.get(_without_key(path), _COPY_SECONDS) if self._seconds else _COPY_SECONDS
+        return nullcontext(usual) if body_bytes <= _SMALL_BYTES else self._sending(usual, body_bytes)
+
+    @contextmanager
+    def _sending(self, usual: float, body_bytes: int) -> Iterator[float]:
         request, started = object(), time.monotonic()
         self._large[request] = body_bytes
         try:
@@ -50,8 +50,12 @@ class Patience:
         self._bytes_per_second = min(max(measured / 2, least), most)
 
     def learn(self, path: str, answer_seconds: float) -> None:
+        if not self._seconds and 2 * answer_seconds <= _COPY_SECONDS:
+            return
         method = _without_key(path)
-        self._seconds[method] = max(2 * answer_seconds, 0.9 * self._seconds.get(method, 0))
+        seconds = max(2 * answer_seconds, 0.9 * self._seconds.pop(method, 0))
+        if seconds > _COPY_SECONDS:
+            self._seconds[method] = seconds
 
 
 def _without_key(path: str) -> str:

@@ -6,7 +6,8 @@ import keyword
 import re
 from typing import Dict, List, Set, Tuple
 
-from ._schema import Method, Schema, Type, python_name
+from ._schema import Method, Schema, python_name
+from ._types import Type
 
 # Names in schemas have no underscores, so they cannot hide these imports.
 _HEAD = '''"""The actor types of a cluster. Written by `python -m troupe_client stubs`."""

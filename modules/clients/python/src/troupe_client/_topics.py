@@ -11,7 +11,7 @@ from typing import Any, Callable, Deque, Optional
 from ._errors import TroupeError
 from ._http import Connection
 from ._nodes import Nodes, Request
-from ._schema import Record
+from ._types import Record
 
 _QUIET_SECONDS = 20.0  # Nodes send something at least every 15 s.
 _PAUSE_SECONDS = 0.05
