@@ -47,7 +47,10 @@ export interface ClientOptions {
   /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */
   failFast?: boolean;
   token?: Token;
-  /** Replaces the global `fetch`, for example to use certificates (`troupe-client/node`). */
+  /**
+   * Sends all requests, for example to use certificates (`troupe-client/node`). By default, that is
+   * `node:http` under Node.js, and the global `fetch` elsewhere.
+   */
   fetch?: typeof fetch;
 }
 

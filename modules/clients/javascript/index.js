@@ -1,12 +1,13 @@
 // Client: calls the actors of a troupe cluster through the HTTP interface of its nodes.
 //
-// Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
+// It runs in Node.js, and wherever there is fetch. index.d.ts describes all public names.
 import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js";
 import { Refs, countdown, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
 import { toJson } from "./schema.js";
 import { Sessions } from "./sessions.js";
 import { Copier } from "./silence.js";
 import { TokenCache, claimsOf, isExpired } from "./tokens.js";
+import { transportFor } from "./transport.js";
 
 // All times are in milliseconds.
 const answerDelay = 500; // How long after the time limit a node's answer may arrive.
@@ -32,6 +33,7 @@ export class Client {
   #nodes;
   #current = 0; // The index of the node that gets the next request.
   #options;
+  #transport;
   #copier;
   #tokens;
   #downloads = 0; // Answers that have begun to arrive.
@@ -55,7 +57,8 @@ export class Client {
     });
     if (this.#nodes.length === 0) throw new TypeError("expected the URL of at least one node");
     this.#options = options;
-    this.#copier = new Copier((url, init) => (options.fetch ?? fetch)(url, init));
+    this.#transport = transportFor(options.fetch);
+    this.#copier = new Copier(this.#transport);
     this.setToken(options.token);
   }
 
@@ -100,7 +103,8 @@ export class Client {
     const request = { method: "POST", headers, body: toJson(params) };
     // The schema comes first, so that the results of every call that takes effect can be read.
     const wait = limits.end - performance.now() + answerDelay;
-    const schema = await within(wait, limits.signal, "the cluster", this.#refs.loadSchema());
+    const schema =
+      this.#refs.schema ?? (await within(wait, limits.signal, "the cluster", this.#refs.loadSchema()));
     await this.#refs.checkParams(path, request.body);
     limits.ofSchema = schema.deadlineOf(path);
     const inSession = (options.idempotencyKey ?? null) === null && !schema.isReadOnly(path);
@@ -163,9 +167,9 @@ export class Client {
     const history = { sent: 0 };
     for (let refusals = 0, before; ; ) {
       const wait = Math.min(Math.max(end - performance.now(), 1), longestWait);
-      let token;
+      let token = tokens.known;
       try {
-        token = await within(wait, signal, "the token function", tokens.get());
+        token ??= await within(wait, signal, "the token function", tokens.get());
       } catch (error) {
         signal?.throwIfAborted();
         if (history.mayHaveRun) throw mayHaveRun(error);
@@ -176,8 +180,8 @@ export class Client {
       }
       // At a public port, an idempotency key belongs to the user. Elsewhere it may belong to the
       // token, and the call would run again.
-      const isSameCaller = this.#isPublic && claimsOf(token).sub === claimsOf(before?.token).sub;
-      if (history.mayHaveRun && !isSameCaller) throw mayHaveRun(before.error);
+      const isSameCaller = () => this.#isPublic && claimsOf(token).sub === claimsOf(before.token).sub;
+      if (history.mayHaveRun && !isSameCaller()) throw mayHaveRun(before.error);
       try {
         return await this.#sendAs(token, path, request, limits, read, history);
       } catch (error) {
@@ -238,29 +242,22 @@ export class Client {
           const most = (timeout === undefined && !refused && ofSchema) || Infinity;
           headers["Request-Timeout"] = (Math.min(left(), most) / 1_000).toFixed(3);
         }
-        return { method: request.method, headers, body: request.body, redirect: "manual" };
+        return { method: request.method, headers, body: request.body };
       };
-      const connection = new AbortController();
-      const answered = new AbortController();
+      signal?.throwIfAborted();
+      const exchange = this.#copier.send(node, path, init, mayRetry);
       try {
-        const watch = this.#nodes.length > 1 ? [this.#watch(node, answered.signal)] : [];
-        const asked = this.#copier.fetch(node, path, init, connection.signal, mayRetry);
-        const answer = await within(
-          left() + answerDelay,
-          signal,
-          node,
-          Promise.race([asked, ...watch]),
-        );
-        answered.abort();
+        const answer = await this.#answerOf(node, exchange.answer, left() + answerDelay, signal);
         // An answer may take as long as the line needs, unless the program has chosen a limit.
         const until = timeout === undefined ? Infinity : end + answerDelay;
-        const text = () => this.#textOf(node, answer, wait, until, signal);
+        const text = () =>
+          answer.hasArrived ? answer.text() : this.#textOf(node, answer, wait, until, signal);
         const { status, headers: got } = answer;
         const result = await read(node, { status, headers: got, body: answer.body, text });
         this.#members.add(node);
         return result;
       } catch (cause) {
-        connection.abort();
+        exchange.abort();
         signal?.throwIfAborted();
         const error = cause instanceof TroupeError ? cause : lostConnection(node, cause);
         // A proxy that refuses now does not know what became of the earlier attempts.
@@ -275,28 +272,40 @@ export class Client {
         if (error.status === 421 || hidden) this.#doubted ??= performance.now();
         if (isFinal(error) || late || performance.now() + delay > end) throw error;
         lastError = error;
-      } finally {
-        answered.abort();
       }
       if (this.#current === index) this.#current = (index + 1) % this.#nodes.length;
       await pause(delay * (0.5 + Math.random() / 2), signal);
     }
   }
 
+  // Waits for the head of an answer. Most come before the node has to be watched.
+  async #answerOf(node, asked, wait, signal) {
+    if (this.#nodes.length === 1 || wait <= silence.first) return within(wait, signal, node, asked);
+    const early = await within(silence.first, signal, node, asked, () => undefined);
+    if (early) return early;
+    const answered = new AbortController();
+    try {
+      const watched = Promise.race([asked, this.#watch(node, answered.signal)]);
+      const late = () => Promise.reject(noAnswer(node, wait));
+      return await within(wait - silence.first, signal, node, watched, late);
+    } finally {
+      answered.abort();
+    }
+  }
+
   // Reads the body of an answer. Rejects after `silence`, or at the time `end`.
   async #textOf(node, { body }, silence, end, signal) {
     const reader = body?.getReader();
-    const decoder = new TextDecoder();
-    let text = "";
+    const parts = [];
     ++this.#downloads;
     try {
       while (reader) {
         const wait = Math.min(silence, end - performance.now());
         const { done, value } = await within(wait, signal, node, reader.read());
         if (done) break;
-        text += decoder.decode(value, { stream: true });
+        parts.push(value);
       }
-      return text;
+      return textIn(parts);
     } finally {
       --this.#downloads;
     }
@@ -306,7 +315,7 @@ export class Client {
   async #watch(node, signal) {
     let isLineFull = false;
     for (let delay = silence.first; ; delay = Math.min(2 * delay, silence.longest)) {
-      await pause(delay, signal);
+      if (delay > silence.first) await pause(delay, signal); // The caller has made the first.
       const wait = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
       if (!isLineFull && (await this.#answers(node, wait, signal))) continue;
       // If another node is as silent, the line is to blame, and starting again would not help.
@@ -327,11 +336,9 @@ export class Client {
 
   // Says whether a node answers within `wait`. Rejects if it is not ready, or the connection fails.
   async #answers(node, wait, signal) {
-    const { fetch = globalThis.fetch } = this.#options;
-    const connection = new AbortController();
-    const asked = fetch(`${node}/ready`, { signal: connection.signal });
-    const ready = await within(wait, signal, node, asked).catch((error) => {
-      connection.abort();
+    const { answer, abort } = this.#transport(node, "ready", {});
+    const ready = await within(wait, signal, node, answer).catch((error) => {
+      abort();
       if (!(error instanceof TroupeError)) throw error;
     });
     await ready?.body?.cancel();
@@ -341,21 +348,19 @@ export class Client {
 
   // Asks all nodes in which cluster they are (docs/protocol.md P1.11).
   async #findCluster(wait, token) {
-    const { fetch = globalThis.fetch } = this.#options;
     const connections = new AbortController();
-    const init = {
-      headers: token ? { Authorization: `Bearer ${token}` } : {},
-      redirect: "manual",
-      signal: connections.signal,
-    };
+    const headers = token ? { Authorization: `Bearer ${token}` } : {};
     const answers = [];
     const errors = [];
     const failed = new Set();
     const lists = (answer, node) => answer.nodes.includes(new URL(node).host);
     const knows = (answer, node) => answer.node === node || lists(answer, node);
     const ask = async (node) => {
-      const answer = await fetch(`${node}/identity`, init);
-      return { node, ...(await objectOf(node, answer, "cluster", "nodes")) };
+      const { answer, abort } = this.#transport(node, "identity", { headers });
+      connections.signal.addEventListener("abort", abort);
+      const identity = await objectOf(node, await answer, "cluster", "nodes");
+      connections.signal.removeEventListener("abort", abort);
+      return { node, ...identity };
     };
     await new Promise((enough) => {
       const asked = this.#nodes.map(async (node) => {
@@ -420,22 +425,38 @@ function lostConnection(node, cause) {
   return new TroupeError(`the connection to ${node} failed: ${why}`, "disconnected", { cause });
 }
 
-// Waits for `work`, at most `ms` milliseconds, or until `signal` aborts.
-async function within(ms, signal, who, work) {
-  let timer, abort;
-  const ended = new Promise((_, reject) => {
-    const silent = `no answer from ${who} within ${Math.round(ms / 100) / 10} s`;
-    timer = setTimeout(() => reject(new TroupeError(silent, "disconnected")), ms);
-    abort = () => reject(signal.reason);
-    if (signal?.aborted) abort();
-    signal?.addEventListener("abort", abort);
-  });
-  try {
-    return await Promise.race([ended, work]);
-  } finally {
-    clearTimeout(timer);
-    signal?.removeEventListener("abort", abort);
+function noAnswer(who, ms) {
+  return new TroupeError(`no answer from ${who} within ${Math.round(ms / 100) / 10} s`, "disconnected");
+}
+
+// Returns the text in pieces of UTF-8, which is decoded faster at once than as a stream.
+function textIn(parts) {
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
   }
+  return new TextDecoder().decode(bytes);
+}
+
+// Waits for `work` until `signal` aborts, or for `ms` milliseconds. Then `late` gives the outcome.
+function within(ms, signal, who, work, late = () => Promise.reject(noAnswer(who, ms))) {
+  return new Promise((resolve, reject) => {
+    const end = (settle, outcome) => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+      settle(outcome);
+    };
+    const abort = () => end(reject, signal.reason);
+    const timer = setTimeout(() => end(resolve, late()), ms);
+    signal?.addEventListener("abort", abort);
+    if (signal?.aborted) abort();
+    work.then(
+      (result) => end(resolve, result),
+      (error) => end(reject, error),
+    );
+  });
 }
 
 async function pause(ms, signal) {

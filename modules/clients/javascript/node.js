@@ -4,6 +4,7 @@ import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
+import { byNode, transports } from "./transport.js";
 
 // The certificates of all nodes have this name. They rarely have that of a forwarded port.
 const nodeName = "troupe-node";
@@ -21,14 +22,16 @@ export function fetchWithCertificates(directory) {
   // A new connection costs much more than a call, so calls share some. Topics need one each.
   const calls = new Agent({ keepAlive: true, maxSockets: 32, ...certificates });
   const topics = new Agent(certificates);
-  return (url, { body, ...options } = {}) =>
+  const agentFor = ({ headers }) => (headers?.Accept === "text/event-stream" ? topics : calls);
+  const fetch = (url, { body, ...options } = {}) =>
     new Promise((resolve, reject) => {
-      const agent = options.headers?.Accept === "text/event-stream" ? topics : calls;
-      request(url, { agent, ...options }, resolve)
+      request(url, { agent: agentFor(options), ...options }, resolve)
         .on("error", reject)
         .end(body);
     }).then((answer) => {
       const { statusCode: status, headers } = answer;
       return new Response(Readable.toWeb(answer), { status, headers });
     });
+  transports.set(fetch, byNode(request, agentFor)); // Spares a client the Response.
+  return fetch;
 }

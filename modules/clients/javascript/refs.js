@@ -1,6 +1,7 @@
 // Refs: the actors and topics of one client, and their values, whether by HTTP or by WebSocket.
 import { declaredError, problems } from "./answers.js";
-import { IntegerRangeError, Schema, mayHaveHugeInteger } from "./schema.js";
+import { IntegerRangeError } from "./readers.js";
+import { Schema, mayHaveHugeInteger } from "./schema.js";
 
 // In milliseconds.
 export const defaultTimeout = 30_000;
@@ -11,6 +12,7 @@ export class Refs {
   #call;
   #fetchSchema;
   #schema; // A promise, or undefined before the first call.
+  #loaded; // What that promise has resolved to.
   #reloadsFrom = 0;
 
   // `call` gets a path, parameters and options. `fetchSchema` resolves to the OpenAPI document.
@@ -27,10 +29,16 @@ export class Refs {
     return this.#withMethods(path, { [Symbol.asyncIterator]: messages });
   }
 
+  // Returns the schema if loadSchema() would not wait.
+  get schema() {
+    return this.#loaded;
+  }
+
   loadSchema() {
     if (this.#schema === undefined) {
       const actorAt = (type, key) => this.#actorAt(type, key);
-      this.#schema = this.#fetchSchema().then((document) => new Schema(document, actorAt));
+      const load = (document) => (this.#loaded = new Schema(document, actorAt));
+      this.#schema = this.#fetchSchema().then(load);
       this.#schema.catch(() => (this.#schema = undefined));
     }
     return this.#schema;
@@ -45,12 +53,15 @@ export class Refs {
 
   // `answer` is the promise of a call's JSON.
   async resultsOf(path, answer) {
-    const results = await answer.catch(async (failed) => {
+    let results;
+    try {
+      results = await answer;
+    } catch (failed) {
       const { error, value = {} } = problems.get(failed) ?? {};
       if (error === undefined || failed.kind !== "failed") throw failed;
       const Declared = declaredError(error);
       throw new Declared(failed.message, error, await this.#read({ error }, path, value));
-    });
+    }
     return this.#read("results", path, results);
   }
 
@@ -90,11 +101,11 @@ export class Refs {
   // Converts the JSON of the parameters, results or error of a method to the types of the schema.
   async #read(part, path, json) {
     const loaded = this.loadSchema();
-    const schema = await loaded;
+    const schema = this.#loaded ?? (await loaded);
     const { value, complete } = schema.read(part, path, json);
     if (complete || performance.now() < this.#reloadsFrom) return value;
     // The program of the node is newer than the schema.
-    if (this.#schema === loaded) this.#schema = undefined;
+    if (this.#schema === loaded) this.#schema = this.#loaded = undefined;
     const again = (await this.loadSchema().catch(() => schema)).read(part, path, json);
     if (!again.complete) this.#reloadsFrom = performance.now() + reloadPause;
     return again.value;

@@ -13,80 +13,88 @@ const spareIdle = 3; // Connections that are not counted, such as those for /ide
 const mostIdle = 256; // Limits the requests that test idle connections.
 
 export class Copier {
-  #fetch;
+  #transport;
   // How long each method may be silent. Slow methods and busy clusters so get few copies.
   #patience = new Map();
-  #idle = new Map(); // For each node, about how many idle connections `fetch` keeps.
+  #idle = new Map(); // For each node, about how many idle connections the transport keeps.
   #bytesPerMs = bytesPerMs.least;
   #largeBytes = 0; // Of the large requests that are not answered yet.
 
-  constructor(fetch) {
-    this.#fetch = fetch;
+  constructor(transport) {
+    this.#transport = transport;
   }
 
   get hasLargeRequests() {
     return this.#largeBytes > 0;
   }
 
-  // Returns the first answer. `init` returns the options for each fetch. A copy that fails does
-  // not end the wait.
-  async fetch(node, path, init, signal, mayRetry) {
+  // Returns the first answer, and a function that closes all connections of the request. `init`
+  // returns the request for each copy. A copy that fails does not end the wait.
+  send(node, path, init, mayRetry) {
     const [area, type, , name] = path.split("/");
     const method = `${area}/${type}/${name}`;
-    const url = `${node}/${path}`;
-    const open = new Set();
-    const send = async (options) => {
-      const connection = new AbortController();
-      open.add(connection);
-      signal.addEventListener("abort", () => connection.abort());
-      const sent = performance.now();
-      const answer = await this.#fetch(url, { ...options, signal: connection.signal });
-      return { answer, connection, took: performance.now() - sent };
-    };
     const original = init();
     const usual = () => this.#patience.get(method) ?? 0;
-    const bytes = original.body?.length > smallBytes ? new Blob([original.body]).size : 0;
+    const bytes = original.body?.length > smallBytes ? bytesIn(original.body) : 0;
     const ahead = (this.#largeBytes += bytes); // They share the line.
     let patience = Math.max(usual(), leastPatience) + (bytes && ahead) / this.#bytesPerMs;
+    const open = [];
     let timer;
-    const copied = new Promise((resolve) => {
-      const copy = async () => {
+    let hasEnded = false;
+    // Closes all connections but one. Returns false if the wait has ended before.
+    const end = (kept) => {
+      if (hasEnded) return false;
+      hasEnded = true;
+      this.#largeBytes -= bytes;
+      clearTimeout(timer);
+      for (const exchange of open) if (exchange !== kept) exchange.abort();
+      return true;
+    };
+    const answer = new Promise((resolve, reject) => {
+      const send = (request, onAnswer, onError) => {
+        const sent = performance.now();
+        const exchange = this.#transport(node, path, request);
+        open.push(exchange);
+        exchange.answer.then((got) => onAnswer(got, exchange, performance.now() - sent), onError);
+      };
+      const take = (got, exchange, took) => {
+        if (!end(exchange)) return;
+        this.#countIdle(node, 1);
+        if (got.status !== 404) this.#patience.set(method, Math.max(2 * took, 0.9 * usual()));
+        if (bytes > 0 && got.status === 200) {
+          this.#bytesPerMs = Math.min(Math.max(bytes / took / 2, bytesPerMs.least), bytesPerMs.most);
+        }
+        resolve(got);
+      };
+      const takeOfCopy = (got, exchange, took) => {
+        if (got.status === 200) take(got, exchange, took);
+        // Only the original gets a result that is too large for nodes to keep.
+        else if (!isPassing(got.status)) setTimeout(take, grace, got, exchange, took);
+      };
+      const copy = () => {
         if (!mayRetry()) return;
         timer = setTimeout(copy, (growth - 1) * patience);
         patience *= growth;
         this.#occupyIdle(node);
-        const got = await send(init()).catch(() => undefined);
-        if (got?.answer.status === 200) resolve(got);
-        // Only the original gets a result that is too large for nodes to keep.
-        else if (got && !isPassing(got.answer.status)) setTimeout(resolve, grace, got);
+        send(init(), takeOfCopy, () => {});
       };
       timer = setTimeout(copy, patience);
+      this.#countIdle(node, -1);
+      send(original, take, (error) => end() && reject(error));
     });
-    signal.addEventListener("abort", () => clearTimeout(timer));
-    this.#countIdle(node, -1);
-    try {
-      const { answer, connection, took } = await Promise.race([send(original), copied]);
-      open.delete(connection);
-      this.#countIdle(node, 1);
-      if (answer.status !== 404) this.#patience.set(method, Math.max(2 * took, 0.9 * usual()));
-      if (bytes > 0 && answer.status === 200) {
-        this.#bytesPerMs = Math.min(Math.max(bytes / took / 2, bytesPerMs.least), bytesPerMs.most);
-      }
-      return answer;
-    } finally {
-      this.#largeBytes -= bytes;
-      clearTimeout(timer);
-      for (const connection of open) connection.abort();
-    }
+    return { answer, abort: () => end() || open.forEach((exchange) => exchange.abort()) };
   }
 
-  // `fetch` cannot be asked for a new connection, and its idle ones may be forgotten, too. So each
-  // gets a cheap request, which closes it if it is silent.
+  // A transport cannot be asked for a new connection, and its idle ones may be forgotten, too. So
+  // each gets a cheap request, which closes it if it is silent.
   #occupyIdle(node) {
     for (let left = this.#countIdle(node, 0) + spareIdle; left > 0; --left) {
-      this.#fetch(`${node}/health`, { signal: AbortSignal.timeout(leastPatience) })
-        .then((answer) => answer.text())
-        .catch(() => {});
+      const { answer, abort } = this.#transport(node, "health", {});
+      const timer = setTimeout(abort, leastPatience);
+      answer
+        .then((got) => got.text())
+        .catch(() => {})
+        .finally(() => clearTimeout(timer));
     }
     this.#idle.set(node, 0);
   }
@@ -96,4 +104,8 @@ export class Copier {
     this.#idle.set(node, count);
     return count;
   }
+}
+
+function bytesIn(text) {
+  return globalThis.Buffer?.byteLength(text) ?? new Blob([text]).size;
 }

@@ -53,6 +53,12 @@ export class TokenCache {
     return typeof this.#option === "function";
   }
 
+  // Returns the token if get() would not wait.
+  get known() {
+    if (!this.canRenew) return this.#option ?? "";
+    return Date.now() < this.#oldAt ? this.#token : undefined;
+  }
+
   get() {
     if (Date.now() >= this.#oldAt) this.forget();
     if (this.#asked) return this.#asked;

@@ -1,5 +1,5 @@
 // Types: describes the actors and topics of a cluster in TypeScript.
-import { longIntegers } from "./schema.js";
+import { longIntegers } from "./readers.js";
 
 // `document` is the document that nodes serve at /openapi.json.
 export function typesOf(document) {
