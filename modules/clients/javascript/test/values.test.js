@@ -153,3 +153,15 @@ test("every kind of parameter is written as nodes expect it", () => {
     owner: "Account/jos\\xC3\\xA9",
   });
 });
+
+test("converting leaves parameters and the JSON of results as they are", () => {
+  const params = { items: [{ id: 1n }] };
+  assert.equal(toJson(params), `{"items":[{"id":1}]}`);
+  assert.deepEqual(params, { items: [{ id: 1n }] });
+  params.items.push(params);
+  assert.throws(() => toJson(params), { name: "TypeError", message: /circular/ });
+
+  const json = { point: { x: 1, next: null }, numbers: ["NaN"] };
+  new Schema(document).read("results", "actors/Kinds/a/all", json);
+  assert.deepEqual(json, { point: { x: 1, next: null }, numbers: ["NaN"] });
+});

@@ -116,6 +116,12 @@ class Values(unittest.TestCase):
             with self.subTest(params=params), self.assertRaisesRegex(BadRequest, error):
                 self.sent(**params)
 
+    def test_of_the_program_are_not_changed(self):
+        shape = {"parts": [{"from": 2**60}, {"from_": 1}]}
+        before = copy.deepcopy(shape)
+        self.assertEqual(self.sent(shape=shape)["shape"]["parts"], [{"from": str(2**60)}, {"from": 1}])
+        self.assertEqual(shape, before)
+
     def test_come_back_from_a_node(self):
         with Cluster("troupe-bank") as cluster, Client(*cluster.urls) as client:
             ann = client.actor("Account", "ann/ü ?%")
