@@ -55,8 +55,9 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
       lines += command.cluster.json ? JsonOf(actor, query, *schema, *map).text()
                                     : NameOf({start.type, actor.key}, map.get());
       if (list.state && !command.cluster.json)
-        lines += " " + ToJsonWithoutSecrets(
-                           actor.root().getAs<capnp::DynamicStruct>(*schema->state()), *map);
+        lines +=
+            " " + ToJsonWithoutSecrets(actor.root().getAs<capnp::DynamicStruct>(*schema->state()),
+                                       *map, schema->plans());
       lines += '\n';
     }
     std::cout << lines << std::flush;

@@ -3,5 +3,5 @@ find_path(NLOHMANN_JSON_INCLUDE_DIR nlohmann/json.hpp REQUIRED)  # Header-only.
 set_source_files_properties(json_document.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 troupe_module(json
   HEADERS json.h
-  MODULE_HEADERS json_document.h json_message.h)
+  MODULE_HEADERS json_document.h json_message.h json_plans.h)
 target_include_directories(troupe_json SYSTEM PRIVATE ${NLOHMANN_JSON_INCLUDE_DIR})

@@ -214,16 +214,6 @@ const JsonValue& JsonDocument::partial_root() const {
   return values_.empty() ? kNoJsonValue : values_[0];
 }
 
-std::optional<int64_t> JsonValue::as_negative() const {
-  if (kind_ != Kind::kNegative) return std::nullopt;
-  return static_cast<int64_t>(number_.whole);
-}
-
-std::optional<uint64_t> JsonValue::as_unsigned() const {
-  if (kind_ != Kind::kUnsigned) return std::nullopt;
-  return number_.whole;
-}
-
 double JsonValue::real() const {
   if (kind_ == Kind::kNegative) return static_cast<double>(*as_negative());
   if (kind_ == Kind::kUnsigned) return static_cast<double>(number_.whole);

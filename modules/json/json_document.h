@@ -58,9 +58,13 @@ class JsonValue {
   bool is_object() const { return kind_ == Kind::kObject; }
 
   bool is_true() const { return is_bool() && number_.whole != 0; }
-  std::optional<int64_t> as_negative() const;   // Set for kNegative.
-  std::optional<uint64_t> as_unsigned() const;  // Set for kUnsigned.
-  double real() const;                          // Any number, rounded if necessary. Otherwise 0.
+  std::optional<int64_t> as_negative() const {
+    return kind_ == Kind::kNegative ? std::optional<int64_t>(number_.whole) : std::nullopt;
+  }
+  std::optional<uint64_t> as_unsigned() const {
+    return kind_ == Kind::kUnsigned ? std::optional(number_.whole) : std::nullopt;
+  }
+  double real() const;  // Any number, rounded if necessary. Otherwise 0.
   // The decoded bytes of a string, which a zero byte follows. Empty for other values.
   std::string_view text() const { return is_string() ? std::string_view(text_, bytes_) : ""; }
   // A number in digits, or an object as the document's text has it. Empty for other values.

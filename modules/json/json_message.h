@@ -17,6 +17,9 @@
 //   a box                its value
 //   a ref, ActorRef      a string such as "Account/alice", or null
 //
+// Each function first studies the structs that it meets, which takes longer than converting a small
+// message. If you convert many, keep one JsonPlans for their schemas, and pass it each time.
+//
 // For one event loop only.
 #pragma once
 
@@ -27,6 +30,7 @@
 
 #include "capnp/dynamic.h"
 #include "troupe/actors/call_origin.h"
+#include "troupe/json/json_plans.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -39,12 +43,15 @@ bool IsRecursiveStruct(capnp::Type type);
 
 // Returns the message as JSON, in one line. `map` has the names of the actor types. In a
 // Text, each byte that is not UTF-8 is spelled like \xff.
-std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map);
+std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                   const JsonPlans& plans = {});
 // Like ToJson(), but throws FAILED with the code kResultGone for such a Text.
-std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map);
+std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map,
+                          const JsonPlans& plans = {});
 // Like ToJson(), but writes "<secret>" for each field with $Troupe.secret. Use it for all readers
 // but those to whom the message was sent: for traces, dead letters and views of states.
-std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map);
+std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                                 const JsonPlans& plans = {});
 
 // Reads a JSON object into `out`. Fields that are missing keep their default values. If the message
 // contains refs, `refs` sends the calls that are made by these refs. Throws FAILED, naming the
@@ -52,6 +59,6 @@ std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const Clu
 // `hides` returns true seem not to exist.
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
               const kj::Own<CallOrigin>& refs, const ClusterState& map,
-              const std::function<bool(uint64_t)>& hides = nullptr);
+              const std::function<bool(uint64_t)>& hides = nullptr, const JsonPlans& plans = {});
 
 }  // namespace troupe

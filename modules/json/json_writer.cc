@@ -1,11 +1,10 @@
 // The functions of json_message.h and json.h that write JSON.
 //
-// The writer appends to one string while it walks the message, and needs no JSON library. Cap'n
+// The writer appends to one text while it walks the message and its plan (json_plan.h). Cap'n
 // Proto's limit on the nesting of a message bounds its recursion.
-#include <algorithm>
-#include <charconv>
 #include <cmath>
-#include <vector>
+#include <type_traits>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -15,14 +14,15 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/secrets.h"
-#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/json/json.h"
 #include "troupe/json/json_message.h"
+#include "troupe/json/json_output.h"
+#include "troupe/json/json_plan.h"
+#include "troupe/json/json_slots.h"
+#include "troupe/json/json_spans.h"
 #include "troupe/json/service_names.h"
 #include "troupe/runtime/fail.h"
-#include "troupe/runtime/json_text.h"
-#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -35,152 +35,175 @@ class JsonWriter {
 
   JsonWriter(const ClusterState& map, For whom) : map_(map), for_(whom) {}
 
-  std::string WriteRoot(capnp::DynamicStruct::Reader value) && {
-    WriteFields(value);
-    return std::move(out_);
+  std::string WriteRoot(capnp::DynamicStruct::Reader value, const JsonPlans& plans) && {
+    WriteFields(RawStructOf(value), plans.Of(value.getSchema()));
+    return std::move(out_).Take();
   }
 
  private:
-  void WriteFields(capnp::DynamicStruct::Reader value) {
-    const NameStyle outer = style_;
-    if (for_ == For::kService)
-      style_ = StyleWithin(value.getSchema().getProto().getAnnotations(), outer);
-    out_ += '{';
+  using Kind = JsonPlan::Kind;
+
+  void WriteFields(const RawStructReader& value, const JsonPlan& plan) {
+    const NameStyle outer_style = style_;
+    const JsonField* const outer_field = field_;
+    if (plan.has_snake_case) style_ = NameStyle::kSnakeCase;
+    out_.Add('{');
     const size_t first = out_.size();
-    auto add = [&](capnp::StructSchema::Field field) {
-      if (for_ == For::kService && IsAbsent(value, field)) return;
-      if (out_.size() > first) out_ += ',';
-      WriteName(field.getProto());
-      out_ += ':';
-      if (for_ == For::kOperator && IsSecret(field)) {
-        out_ += QuotedJson(kHiddenSecret);
-      } else {
-        const char* const outer_field = std::exchange(field_, field.getProto().getName().cStr());
-        WriteField(value, field);
-        field_ = outer_field;
-      }
+    const auto add = [&](const JsonField& field) {
+      const FieldSource source{value, field};
+      if (for_ == For::kService && IsAbsent(source)) return;
+      if (out_.size() > first) out_.Add(',');
+      WriteName(field.name);
+      out_.Add(':');
+      field_ = &field;
+      WriteField(source);
     };
-    for (auto field : value.getSchema().getNonUnionFields()) add(field);
-    KJ_IF_MAYBE (member, value.which()) add(*member);
-    out_ += '}';
-    style_ = outer;
+    for (const JsonField* field : plan.members().non_union) add(*field);
+    if (const JsonField* member = MemberOfUnion(value, plan)) add(*member);
+    out_.Add('}');
+    field_ = outer_field;
+    style_ = outer_style;
   }
 
-  static bool IsAbsent(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
-    return FormOf(field.getType()) == ValueForm::kOptional &&
-           !ReadOptional(value.get(field).as<capnp::DynamicStruct>());
+  // Returns null if there is no union, or if a newer program has set a member that is unknown here.
+  static const JsonField* MemberOfUnion(const RawStructReader& value, const JsonPlan& plan) {
+    const auto& members = plan.members().of_union;
+    if (members.empty()) return nullptr;
+    const auto which = value.getDataField<uint16_t>(members[0]->discriminant_offset);
+    return which < members.size() ? members[which] : nullptr;
+  }
+  static bool HasValue(const RawStructReader& optional, const JsonPlan& plan) {
+    return MemberOfUnion(optional, plan) == &plan.inner();
+  }
+  static bool IsAbsent(FieldSource source) {
+    const JsonPlan& plan = *source.field.type;
+    return plan.form == ValueForm::kOptional && !HasValue(source.Struct(), plan);
   }
 
-  // Takes a field or an enumerant.
-  void WriteName(auto named) {
-    const char* const name = named.getName().cStr();
-    if (for_ != For::kService) return absl::StrAppend(&out_, "\"", name, "\"");
-    out_ += QuotedJson(NameForService(name, named.getAnnotations(), style_));
-  }
-
-  void WriteText(std::string_view text) {
-    const bool must_be_exact = for_ == For::kCaller || for_ == For::kService;
-    if (must_be_exact && !IsUtf8(text)) {
-      const std::string why =
-          absl::StrCat("the field ", field_, " is not valid UTF-8, so JSON cannot carry it: cut ",
-                       "texts only between letters, or declare it as Data");
-      Throw(for_ == For::kService ? Failed(why)
-                                  : Failed("the call has run, but " + why, ErrorCode::kResultGone));
+  void WriteName(const JsonName& name) {
+    if (for_ != For::kService) return out_.Add(name.quoted);
+    const std::string& quoted = name.for_service[static_cast<size_t>(style_)];
+    if (quoted.empty()) {
+      Throw(Failed(absl::StrCat(
+          std::string(name.in_schema),
+          " was renamed more than once: say by $Troupe.jsonName what the service calls it")));
     }
-    out_ += QuotedJson(text);
+    out_.Add(quoted);
   }
 
-  void WriteField(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
-    const capnp::Type type = field.getType();
-    const bool is_pointer = type.isStruct() || type.isInterface() || type.isAnyPointer();
-    const bool is_unset = is_pointer && !field.getProto().isGroup() && !value.has(field);
-    if (is_unset && (!type.isStruct() || IsRecursiveStruct(type))) {
-      out_ += "null";
+  void WriteText(capnp::Text::Reader text) {
+    const bool is_utf8 = out_.AddQuoted({text.begin(), text.size()});
+    if (is_utf8 || (for_ != For::kCaller && for_ != For::kService)) return;
+    const std::string why =
+        absl::StrCat("the field ", std::string(field_->name.in_schema),
+                     " is not valid UTF-8, so JSON cannot carry it: cut texts only between "
+                     "letters, or declare it as Data");
+    Throw(for_ == For::kService ? Failed(why)
+                                : Failed("the call has run, but " + why, ErrorCode::kResultGone));
+  }
+
+  void WriteField(FieldSource source) {
+    const JsonField& field = source.field;
+    const JsonPlan& plan = *field.type;
+    const bool is_pointer = plan.kind == Kind::INTERFACE || plan.kind == Kind::ANY_POINTER ||
+                            (plan.kind == Kind::STRUCT && !field.is_group);
+    if (field.is_secret && for_ == For::kOperator) {
+      out_.AddQuoted(kHiddenSecret);
+    } else if (is_pointer && source.Pointer().isNull() &&
+               (plan.kind != Kind::STRUCT || plan.members().is_recursive)) {
+      out_.Add("null");
     } else {
-      Write(value.get(field), type);
+      Write(source, plan);
     }
   }
 
-  void Write(capnp::DynamicValue::Reader value, capnp::Type type) {
-    switch (value.getType()) {
-      case capnp::DynamicValue::BOOL:
-        out_ += value.as<bool>() ? "true" : "false";
-        return;
-      case capnp::DynamicValue::INT:
-        return WriteInteger(value.as<int64_t>());
-      case capnp::DynamicValue::UINT:
-        return WriteInteger(value.as<uint64_t>());
-      case capnp::DynamicValue::FLOAT:
-        return type.which() == capnp::schema::Type::FLOAT32 ? WriteNumber(value.as<float>())
-                                                            : WriteNumber(value.as<double>());
-      case capnp::DynamicValue::TEXT: {
-        const auto text = value.as<capnp::Text>();
-        return WriteText({text.begin(), text.size()});
-      }
-      case capnp::DynamicValue::DATA: {
-        const auto data = value.as<capnp::Data>().asChars();
-        absl::StrAppend(&out_, "\"", absl::Base64Escape({data.begin(), data.size()}), "\"");
-        return;
-      }
-      case capnp::DynamicValue::LIST:
-        return WriteList(value.as<capnp::DynamicList>());
-      case capnp::DynamicValue::ENUM:
-        return WriteEnum(value.as<capnp::DynamicEnum>());
-      case capnp::DynamicValue::STRUCT:
-        return WriteStruct(value.as<capnp::DynamicStruct>());
-      case capnp::DynamicValue::CAPABILITY: {
-        auto hook = capnp::ClientHook::from(value.as<capnp::DynamicCapability>());
-        const ActorId* actor = FindActor(*hook);
-        return actor == nullptr ? void(out_ += "null") : WriteRef(*actor);
-      }
+  // Takes a FieldSource or an ElementSource.
+  template <typename Source>
+  void Write(Source source, const JsonPlan& plan) {
+    switch (plan.kind) {
+      case Kind::BOOL:
+        return source.template Get<bool>() ? out_.Add("true") : out_.Add("false");
+      case Kind::INT8:
+        return WriteInteger<int64_t>(source.template Get<int8_t>());
+      case Kind::INT16:
+        return WriteInteger<int64_t>(source.template Get<int16_t>());
+      case Kind::INT32:
+        return WriteInteger<int64_t>(source.template Get<int32_t>());
+      case Kind::INT64:
+        return WriteInteger<int64_t>(source.template Get<int64_t>());
+      case Kind::UINT8:
+        return WriteInteger<uint64_t>(source.template Get<uint8_t>());
+      case Kind::UINT16:
+        return WriteInteger<uint64_t>(source.template Get<uint16_t>());
+      case Kind::UINT32:
+        return WriteInteger<uint64_t>(source.template Get<uint32_t>());
+      case Kind::UINT64:
+        return WriteInteger<uint64_t>(source.template Get<uint64_t>());
+      case Kind::FLOAT32:
+        return WriteNumber(source.template Get<float>());
+      case Kind::FLOAT64:
+        return WriteNumber(source.template Get<double>());
+      case Kind::ENUM:
+        return WriteEnum(source.template Get<uint16_t>(), plan);
+      case Kind::TEXT:
+        return WriteText(source.template Blob<capnp::Text>());
+      case Kind::DATA:
+        return WriteData(source.template Blob<capnp::Data>());
+      case Kind::LIST:
+        return WriteList(source.List(*plan.element), *plan.element);
+      case Kind::STRUCT:
+        return WriteStruct(source.Struct(), plan);
+      case Kind::INTERFACE:
+        return WriteCapability(source.Pointer().getCapability());
       default:  // Void, and AnyPointer, whose schema is not known.
-        out_ += "null";
-        return;
+        return out_.Add("null");
     }
   }
+  void WriteValueOf(const RawStructReader& value, const JsonField& field) {
+    Write(FieldSource{value, field}, *field.type);
+  }
 
-  void WriteStruct(capnp::DynamicStruct::Reader value) {
-    const capnp::StructSchema schema = value.getSchema();
-    switch (const ValueForm form = FormOf(schema)) {
+  void WriteStruct(const RawStructReader& value, const JsonPlan& plan) {
+    switch (plan.form) {
       case ValueForm::kPlain:
-        if (schema.getProto().getId() != capnp::typeId<schema::ActorRef>())
-          return WriteFields(value);
-        return WriteRef(ReadActor(value.as<schema::ActorRef>()));
-      case ValueForm::kBox:
-        return Write(Unboxed(value), InnerOf(schema).getType());
+        if (!plan.is_actor_ref) return WriteFields(value, plan);
+        return WriteRef(ReadActor(schema::ActorRef::Reader(value)));
       case ValueForm::kOptional:
-        if (const auto some = ReadOptional(value)) return Write(*some, InnerOf(schema).getType());
-        out_ += "null";
-        return;
+        if (!HasValue(value, plan)) return out_.Add("null");
+        [[fallthrough]];
+      case ValueForm::kBox:
+        return WriteValueOf(value, plan.inner());
       case ValueForm::kMap:
       case ValueForm::kSet:
-        return WriteEntries(value, form);
+        return WriteEntries(value, plan);
       case ValueForm::kTime:
       case ValueForm::kDuration:
-        out_ += QuotedJson(FormatSpan(form, ReadSpan(value)));
-        return;
+        return WriteJsonSpan(plan.form, value, out_);
     }
   }
 
   // A map or a set is stored as a list of entries, each with a key, and for a map with a value.
-  void WriteEntries(capnp::DynamicStruct::Reader value, ValueForm form) {
-    const capnp::StructSchema schema = value.getSchema();
-    const auto key = EntryKeyOf(schema);
-    out_ += form == ValueForm::kMap ? '{' : '[';
-    const size_t first = out_.size();
-    for (const auto item : value.get(EntriesOf(schema)).as<capnp::DynamicList>()) {
-      const auto entry = item.as<capnp::DynamicStruct>();
-      if (out_.size() > first) out_ += ',';
+  void WriteEntries(const RawStructReader& value, const JsonPlan& plan) {
+    const bool is_map = plan.form == ValueForm::kMap;
+    const JsonPlan& entry_plan = *plan.entries().type->element;
+    const auto& fields = entry_plan.members().fields;
+    const RawListReader entries = FieldSource{value, plan.entries()}.List(entry_plan);
+    out_.Add(is_map ? '{' : '[');
+    for (unsigned i = 0; i < entries.size(); ++i) {
+      const RawStructReader entry = entries.getStructElement(i);
+      if (i > 0) out_.Add(',');
       const size_t name = out_.size();
-      Write(entry.get(key), key.getType());
-      if (form == ValueForm::kSet) continue;
-      // In JSON, a name is always a string.
-      if (out_[name] != '"') out_.replace(name, out_.npos, QuotedJson(out_.substr(name)));
-      out_ += ':';
-      const auto field = EntryValueOf(schema);
-      Write(entry.get(field), field.getType());
+      WriteValueOf(entry, fields[0]);
+      if (!is_map) continue;
+      if (out_.text()[name] != '"') {  // In JSON, a name is always a string.
+        const std::string key(out_.text().substr(name));
+        out_.Truncate(name);
+        out_.AddQuoted(key);
+      }
+      out_.Add(':');
+      WriteValueOf(entry, fields[1]);
     }
-    out_ += form == ValueForm::kMap ? '}' : ']';
+    out_.Add(is_map ? '}' : ']');
   }
 
   template <typename T>
@@ -188,73 +211,65 @@ class JsonWriter {
     const bool exact = for_ == For::kService ||
                        (value <= static_cast<T>(kExactInteger) &&
                         (std::is_unsigned_v<T> || value >= static_cast<T>(-kExactInteger)));
-    absl::StrAppend(&out_, exact ? "" : "\"", value, exact ? "" : "\"");
+    if (!exact) out_.Add('"');
+    out_.AddNumber(value);
+    if (!exact) out_.Add('"');
   }
   template <typename T>
   void WriteNumber(T value) {
-    // JSON has no numbers for these. All others get the fewest digits that read back exactly.
-    if (!std::isfinite(value)) {
-      out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
-      return;
-    }
-    char digits[32];
-    out_.append(digits, std::to_chars(digits, digits + sizeof digits, value).ptr);
+    if (std::isfinite(value)) return out_.AddNumber(value);
+    // JSON has no numbers for these.
+    out_.Add(std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"");
   }
-  void WriteList(capnp::DynamicList::Reader list) {
-    out_ += '[';
+  void WriteData(capnp::Data::Reader data) {
+    out_.Add('"');
+    out_.Add(absl::Base64Escape({data.asChars().begin(), data.size()}));
+    out_.Add('"');
+  }
+  void WriteList(const RawListReader& list, const JsonPlan& element) {
+    out_.Add('[');
     for (unsigned i = 0; i < list.size(); ++i) {
-      if (i > 0) out_ += ',';
-      Write(list[i], list.getSchema().getElementType());
+      if (i > 0) out_.Add(',');
+      Write(ElementSource{list, i}, element);
     }
-    out_ += ']';
+    out_.Add(']');
   }
   // A newer program may have stored an enumerant for which this schema has no name.
-  void WriteEnum(capnp::DynamicEnum value) {
-    KJ_IF_MAYBE (known, value.getEnumerant()) {
-      WriteName(known->getProto());
-    } else {
-      absl::StrAppend(&out_, value.getRaw());
-    }
+  void WriteEnum(uint16_t value, const JsonPlan& plan) {
+    const auto& names = plan.members().enumerants;
+    value < names.size() ? WriteName(names[value]) : out_.AddNumber(value);
+  }
+  void WriteCapability(kj::Own<capnp::ClientHook> hook) {
+    const ActorId* actor = FindActor(*hook);
+    actor == nullptr ? out_.Add("null") : WriteRef(*actor);
   }
   void WriteRef(const ActorId& actor) {
-    out_ += actor.type == 0 ? "null" : QuotedJson(NameOf(actor, &map_));
+    if (actor.type == 0) return out_.Add("null");
+    out_.AddQuoted(NameOf(actor, &map_));
   }
 
   const ClusterState& map_;
   const For for_;
-  NameStyle style_ = NameStyle::kAsInSchema;
-  const char* field_ = "";  // The innermost one that is being written.
-  std::string out_;
+  NameStyle style_ = NameStyle::kAsInSchema;  // That of the structs around the value.
+  const JsonField* field_ = nullptr;          // The innermost one that is being written.
+  JsonOutput out_;
 };
 
 }  // namespace
 
-bool IsRecursiveStruct(capnp::Type type) {
-  // A generic struct can have new arguments at each level, so that no type is ever seen twice.
-  constexpr size_t kStructsMax = 256;
-  if (!type.isStruct() || FormOf(type) != ValueForm::kPlain) return false;
-  std::vector<capnp::StructSchema> found = {type.asStruct()};
-  for (size_t i = 0; i < found.size(); ++i) {
-    for (const auto field : found[i].getFields()) {
-      const capnp::Type inner = Unboxed(field.getType());
-      if (!inner.isStruct() || FormOf(inner) != ValueForm::kPlain) continue;
-      if (inner.asStruct() == found[0] || found.size() > kStructsMax) return true;
-      if (std::ranges::count(found, inner.asStruct()) == 0) found.push_back(inner.asStruct());
-    }
-  }
-  return false;
+std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                   const JsonPlans& plans) {
+  return JsonWriter(map, JsonWriter::For::kReader).WriteRoot(message, plans);
 }
 
-std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
-  return JsonWriter(map, JsonWriter::For::kReader).WriteRoot(message);
+std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map,
+                          const JsonPlans& plans) {
+  return JsonWriter(map, JsonWriter::For::kCaller).WriteRoot(results, plans);
 }
 
-std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterState& map) {
-  return JsonWriter(map, JsonWriter::For::kCaller).WriteRoot(results);
-}
-
-std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map) {
-  return JsonWriter(map, JsonWriter::For::kOperator).WriteRoot(message);
+std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                                 const JsonPlans& plans) {
+  return JsonWriter(map, JsonWriter::For::kOperator).WriteRoot(message, plans);
 }
 
 std::string internal::WriteServiceJson(
@@ -264,7 +279,7 @@ std::string internal::WriteServiceJson(
   write(root);
   const ClusterState no_actors;
   return JsonWriter(no_actors, JsonWriter::For::kService)
-      .WriteRoot(root.asReader().getAs<capnp::DynamicStruct>(schema));
+      .WriteRoot(root.asReader().getAs<capnp::DynamicStruct>(schema), PlansOfCompiledSchemas());
 }
 
 }  // namespace troupe

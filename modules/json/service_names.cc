@@ -1,12 +1,9 @@
 #include "troupe/json/service_names.h"
 
-#include <algorithm>
-#include <optional>
 #include <set>
 
 #include "absl/strings/ascii.h"
 #include "troupe/actors/names/renamed.h"
-#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -14,13 +11,6 @@ namespace {
 // The ids in troupe.capnp.
 constexpr uint64_t kJsonNameAnnotation = 0xd3b8e61f7a4c902a;
 constexpr uint64_t kSnakeCaseAnnotation = 0xd3b8e61f7a4c902b;
-
-std::optional<std::string_view> GivenJsonName(JsonAnnotations annotations) {
-  for (const auto annotation : annotations) {
-    if (annotation.getId() == kJsonNameAnnotation) return annotation.getValue().getText().cStr();
-  }
-  return std::nullopt;
-}
 
 // "returnURL" and "returnUrl" both become "return_url".
 std::string SnakeCaseOf(std::string_view name) {
@@ -32,39 +22,49 @@ std::string SnakeCaseOf(std::string_view name) {
   return out;
 }
 
-bool IsSpellingOf(std::string_view sent, std::string_view name) {
-  const auto plain = [](char c) { return c == '-' ? '_' : absl::ascii_tolower(c); };
-  if (sent.size() <= name.size()) return std::ranges::equal(sent, name, {}, plain, plain);
-  return std::ranges::equal(sent, SnakeCaseOf(name), {}, plain, plain);
-}
-
 }  // namespace
 
-NameStyle StyleWithin(JsonAnnotations of_struct, NameStyle outer) {
+bool HasSnakeCase(JsonAnnotations of_struct) {
   for (const auto annotation : of_struct) {
-    if (annotation.getId() == kSnakeCaseAnnotation) return NameStyle::kSnakeCase;
+    if (annotation.getId() == kSnakeCaseAnnotation) return true;
   }
-  return outer;
+  return false;
+}
+
+std::optional<std::string_view> GivenJsonName(JsonAnnotations annotations) {
+  for (const auto annotation : annotations) {
+    if (annotation.getId() == kJsonNameAnnotation) return annotation.getValue().getText().cStr();
+  }
+  return std::nullopt;
+}
+
+bool HasNameForService(JsonAnnotations annotations) {
+  return GivenJsonName(annotations) || FormerNames(annotations).size() <= 1;
 }
 
 std::string NameForService(std::string_view name, JsonAnnotations annotations, NameStyle style) {
   if (const auto given = GivenJsonName(annotations)) return std::string(*given);
   // A new name in the schema changes nothing for the service.
   const std::set<std::string> former = FormerNames(annotations);
-  if (former.size() > 1) {
-    Throw(Failed(std::string(name) +
-                 " was renamed more than once: say by $Troupe.jsonName what the service calls it"));
-  }
   if (!former.empty()) name = *former.begin();
   return style == NameStyle::kSnakeCase ? SnakeCaseOf(name) : std::string(name);
 }
 
-bool IsNameOfService(std::string_view sent, std::string_view name, JsonAnnotations annotations) {
-  if (const auto given = GivenJsonName(annotations)) return sent == *given;
-  if (IsSpellingOf(sent, name)) return true;
-  return std::ranges::any_of(FormerNames(annotations), [sent](const std::string& former) {
-    return IsSpellingOf(sent, former);
-  });
+std::vector<std::string> FoldedSpellings(std::string_view name, JsonAnnotations annotations) {
+  std::set<std::string> names = FormerNames(annotations);
+  names.emplace(name);
+  std::vector<std::string> out;
+  for (const std::string& one : names) {
+    out.push_back(Folded(one));
+    out.push_back(Folded(SnakeCaseOf(one)));
+  }
+  return out;
+}
+
+std::string Folded(std::string_view name) {
+  std::string out(name);
+  for (char& c : out) c = c == '-' ? '_' : absl::ascii_tolower(c);
+  return out;
 }
 
 }  // namespace troupe

@@ -224,7 +224,8 @@ MessageCache::Message TopicFeed::Convert(const TopicMessage& message) {
   try {
     IncomingMessage params(message.params, shared_.calls.origin());
     std::string json =
-        ToJson(params.root().getAs<capnp::DynamicStruct>(method->schema.getParamType()), *map);
+        ToJson(params.root().getAs<capnp::DynamicStruct>(method->schema.getParamType()), *map,
+               *method->plans);
     return {method->name, std::move(json), UserAsJson(message.publisher)};
   } catch (const kj::Exception&) {
     return {};

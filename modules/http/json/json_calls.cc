@@ -124,15 +124,15 @@ const TypeSchema::Method& JsonCalls::NewestForm(const TypeSchema::Method& method
 }
 
 std::string JsonCalls::ResultsOf(const TypeSchema::Method& method, Payload results) {
-  capnp::StructSchema schema = method.schema.getResultType();
-  if (const auto& newest = NewestForm(method);
-      &newest != &method && KnownFields(schema).FindUnknown(results))
-    schema = newest.schema.getResultType();
+  const TypeSchema::Method& newest = NewestForm(method);
+  const bool needs_newest =
+      &newest != &method && KnownFields(method.schema.getResultType()).FindUnknown(results);
+  const TypeSchema::Method& form = needs_newest ? newest : method;
   IncomingMessage message(std::move(results), Share(origin_));
-  const auto root = message.root().getAs<capnp::DynamicStruct>(schema);
+  const auto root = message.root().getAs<capnp::DynamicStruct>(form.schema.getResultType());
   // The texts in the results of troupe's own methods may have been cut within a letter.
-  return method.interface_id == kHasWorkflowsInterface ? ToJson(root, *map_())
-                                                       : ResultsToJson(root, *map_());
+  return method.interface_id == kHasWorkflowsInterface ? ToJson(root, *map_(), *form.plans)
+                                                       : ResultsToJson(root, *map_(), *form.plans);
 }
 
 std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Method& method,
@@ -141,7 +141,7 @@ std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Met
   for (const capnp::StructSchema schema : method.errors) {
     internal::ReadDeclared(error, schema.getProto().getId(), [&](capnp::AnyPointer::Reader in) {
       found = {schema.getShortDisplayName().cStr(),
-               ToJson(in.getAs<capnp::DynamicStruct>(schema), *map_())};
+               ToJson(in.getAs<capnp::DynamicStruct>(schema), *map_(), *method.plans)};
     });
   }
   return found;
@@ -150,7 +150,7 @@ std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Met
 Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view json) {
   OutgoingMessage message;
   auto root = message.root().initAs<capnp::DynamicStruct>(method.schema.getParamType());
-  if (!json.empty()) FromJson(json, root, origin_, *map_(), hides_type);
+  if (!json.empty()) FromJson(json, root, origin_, *map_(), hides_type, *method.plans);
   return message.Take();
 }
 
@@ -170,7 +170,8 @@ kj::Promise<std::string> JsonCalls::State(SharedSchema schema, const ActorId& ac
         IncomingMessage state(std::move(payload), Share(origin_));
         auto root = state.root();
         if (root.isNull()) return "null";
-        return ToJsonWithoutSecrets(root.getAs<capnp::DynamicStruct>(*schema->state()), *map);
+        return ToJsonWithoutSecrets(root.getAs<capnp::DynamicStruct>(*schema->state()), *map,
+                                    schema->plans());
       });
 }
 

@@ -12,7 +12,8 @@ Json JsonOf(const ListedActor& actor, const ActorQuery& query, const TypeSchema&
                            {"bytes", actor.bytes}});
   if (!query.with_state) return out;
   return out.Add({{"state", Json::Raw(ToJsonWithoutSecrets(
-                                actor.root().getAs<capnp::DynamicStruct>(*type.state()), map))}});
+                                actor.root().getAs<capnp::DynamicStruct>(*type.state()), map,
+                                type.plans()))}});
 }
 
 }  // namespace troupe

@@ -253,6 +253,7 @@ void TypeSchema::AddMethods(capnp::InterfaceSchema interface) {
   for (auto method : interface.getMethods()) {
     Method out{method.getProto().getName().cStr(), method, interface.getProto().getId(),
                method.getOrdinal()};
+    out.plans = &plans_;
     for (auto annotation : method.getProto().getAnnotations()) {
       if (annotation.getId() == kReadOnlyMark) out.read_only = true;
       if (annotation.getId() == kDeadlineMark) {

@@ -16,6 +16,7 @@
 #include "capnp/schema-loader.h"
 #include "capnp/schema.h"
 #include "kj/common.h"
+#include "troupe/json/json_plans.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/json_text.h"
 
@@ -36,6 +37,7 @@ class TypeSchema {
     bool read_only = false;
     std::optional<absl::Duration> deadline = std::nullopt;  // As the schema sets it.
     std::vector<capnp::StructSchema> errors = {};           // $Troupe.throws.
+    const JsonPlans* plans = nullptr;                       // The plans() of its TypeSchema.
   };
 
   // Throws FAILED if `encoded` is not a message of EncodeTypeSchema().
@@ -51,6 +53,8 @@ class TypeSchema {
   const Method* Find(std::string_view method) const;
   const Method* Find(uint64_t interface_id, uint16_t method_id) const;
   const std::optional<capnp::StructSchema>& state() const { return state_; }
+  // For the functions of json_message.h, if they convert a struct of this type.
+  const JsonPlans& plans() const { return plans_; }
 
   // Returns the methods and the state in the schema language of Cap'n Proto, for people to read.
   std::string ToText() const;
@@ -59,6 +63,7 @@ class TypeSchema {
   void AddMethods(capnp::InterfaceSchema interface);
 
   capnp::SchemaLoader loader_;
+  JsonPlans plans_;
   uint64_t id_ = 0;
   std::string name_;
   std::map<std::string, Method, std::less<>> methods_;

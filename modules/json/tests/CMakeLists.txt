@@ -1,2 +1,2 @@
-troupe_test(json_service_test SOURCES service_test.cc DEPENDS troupe::json)
-troupe_schema(json_service_test service.capnp)
+troupe_joined_tests(json SOURCES message_test.cc service_test.cc DEPENDS troupe::json)
+troupe_schema(json_tests service.capnp)

@@ -15,3 +15,27 @@ struct Intent $Troupe.snakeCase {
     succeeded @1;
   }
 }
+
+struct Stamped {
+  at @0 :Troupe.Time;
+}
+
+struct Paused {
+  pause @0 :Troupe.Duration;
+}
+
+struct Counts {
+  byName @0 :Troupe.Map(Text, Troupe.BoxedInt8);
+}
+
+struct Tuned {
+  on @0 :Bool = true;
+  level @1 :Int16 = -3;
+  ratio @2 :Float32 = 1.5;
+  label @3 :Text = "none";
+  steps @4 :List(Int8) = [1, -2];
+}
+
+struct Moved {
+  place @0 :Text $Troupe.renamed("town, city");
+}
