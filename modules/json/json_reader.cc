@@ -242,6 +242,7 @@ class JsonReader {
   }
   [[noreturn]] void RefuseName(const JsonPlan::Members& members) const {
     std::vector<std::string> names;
+    names.reserve(members.fields.size());
     for (const JsonField& field : members.fields) names.emplace_back(field.name.in_schema);
     Throw(names.empty()
               ? "there is no such field, because nothing is expected here"
@@ -563,6 +564,7 @@ class JsonReader {
     if (in.is_number() || (in.is_string() && absl::ascii_isdigit(*in.text().data())))
       return Integer<uint16_t>(in);
     std::vector<std::string> names;
+    names.reserve(members.enumerants.size());
     for (const JsonName& name : members.enumerants) names.emplace_back(name.in_schema);
     Refuse(absl::StrCat("one of ", absl::StrJoin(names, ", ")), in);
   }

@@ -1,2 +1,3 @@
-troupe_joined_tests(json SOURCES message_test.cc service_test.cc DEPENDS troupe::json)
+file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
+troupe_joined_tests(json SOURCES ${sources} DEPENDS troupe::json)
 troupe_schema(json_tests service.capnp)
