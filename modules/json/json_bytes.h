@@ -1,4 +1,4 @@
-// The inner loops over the bytes of JSON strings, for the parser and the writer. Pure.
+// The inner loop of the writer over the bytes of a JSON string. Pure.
 #pragma once
 
 #include <bit>
@@ -35,29 +35,6 @@ inline size_t CopyPlainJson(const char* in, const char* end, char* out) {
   }
   for (; done < size && IsPlainInJson(in[done]); ++done) out[done] = in[done];
   return done;
-}
-
-struct Utf8Sequence {
-  bool is_valid;
-  size_t bytes;  // If it is not valid: the number of bytes before the one that is wrong or missing.
-};
-
-// Checks the character that begins at `in` with a byte from 0x80 on. Source: RFC 3629, section 4.
-inline Utf8Sequence CheckUtf8Sequence(const char* in, const char* end) {
-  const auto has = [in, end](ptrdiff_t i, uint8_t low, uint8_t high) {
-    return i < end - in && static_cast<uint8_t>(in[i]) >= low &&
-           static_cast<uint8_t>(in[i]) <= high;
-  };
-  const auto first = static_cast<uint8_t>(*in);
-  if (first < 0xc2 || first > 0xf4) return {false, 0};
-  if (first < 0xe0) return has(1, 0x80, 0xbf) ? Utf8Sequence{true, 2} : Utf8Sequence{false, 1};
-  // The range of the second byte excludes overlong forms, surrogates, and codes beyond U+10FFFF.
-  const uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-  const uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-  if (!has(1, low, high)) return {false, 1};
-  if (!has(2, 0x80, 0xbf)) return {false, 2};
-  if (first < 0xf0) return {true, 3};
-  return has(3, 0x80, 0xbf) ? Utf8Sequence{true, 4} : Utf8Sequence{false, 3};
 }
 
 }  // namespace troupe

@@ -1,6 +1,7 @@
 #include "troupe/json/json_output.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <utility>
 
@@ -25,10 +26,12 @@ bool MayBeUnprintable(char first) { return first == '\xc2' || first == '\xd8' ||
 size_t CopyLetters(const char* in, const char* end, char* out) {
   const char* at = in;
   while (at != end && static_cast<uint8_t>(*at) >= 0x80) {
-    const auto [is_valid, bytes] = CheckUtf8Sequence(at, end);
-    if (!is_valid) break;
-    if (MayBeUnprintable(*at) && !Utf8Character::FirstOf({at, bytes}).printable()) break;
-    at += bytes;
+    // The first byte has as many leading ones as the character has bytes.
+    const std::string_view letter =
+        std::string_view(at, end).substr(0, std::countl_one(static_cast<uint8_t>(*at)));
+    if (!IsUtf8(letter)) break;
+    if (MayBeUnprintable(*at) && !Utf8Character::FirstOf(letter).printable()) break;
+    at += letter.size();
   }
   if (at != in) std::memcpy(out, in, at - in);
   return at - in;
