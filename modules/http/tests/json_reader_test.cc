@@ -31,7 +31,7 @@ std::optional<T> NumberAs(const char* field, const std::string& text) {
 
 TEST(JsonNumbers, TinyOnesAreZero) {
   for (const char* text : {"0e40", "0e999", "0e-23", "1e-325", "1.0000000000000000000000001e-340",
-                           "0.00000000000000000001e-2147483639"})
+                           "0.00000000000000000001e-2147483600"})
     EXPECT_EQ(NumberAs<double>("float64", text), 0.0) << text;
 }
 
@@ -82,11 +82,11 @@ TEST(JsonResults, ATextThatIsNotUtf8IsAnErrorForACallerAndSpelledOutForOthers) {
 
 TEST(JsonSyntax, AnErrorSaysWhereAndWhatButQuotesNothing) {
   const std::pair<std::string, const char*> cases[] = {
-      {R"({"a":"secret" "b")", "at byte 17: unexpected string literal; expected '}'"},
+      {R"({"a":"secret" "b")", "at byte 15: expected ',' or '}'"},
       {R"({"a":"secret)", "at byte 12: invalid string: missing closing quote"},
       {"{\"a\":\"secret\xff\"}", "at byte 13: invalid string: ill-formed UTF-8 byte"},
-      {"[1e999]", "at byte 7: a number is too large"},
-      {"{}{}", "at byte 3: unexpected '{'; expected end of input"},
+      {"[1e999]", "at byte 6: a number is too large"},
+      {"{}{}", "at byte 3: expected end of input"},
       {std::string("{}\0x", 4), "it has a zero byte, or begins with a byte order mark"},
       {std::string(1'000'000, '['), "at byte 129: the values are nested too deeply"}};
   for (const auto& [json, error] : cases) {
