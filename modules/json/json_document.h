@@ -6,10 +6,10 @@
 //   for (const JsonValue& key : document.root()["keys"].items()) Use(key["kid"].text());
 //
 // The text comes from strangers, so a value takes only 24 bytes besides its text, and
-// neither parsing nor destroying it recurses. Integers of up to 64 bits are exact. The members of
+// parsing recurses at most kDepthMax levels. Integers of up to 64 bits are exact. The members of
 // an object keep their order, and a repeated name is kept for the caller to refuse.
 //
-// Pure. The parser is nlohmann/json, which only json_document.cc includes.
+// Pure. The parser is Boost.JSON, which only json_document.cc includes.
 #pragma once
 
 #include <cstddef>
