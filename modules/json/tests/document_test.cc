@@ -95,12 +95,13 @@ TEST(JsonDocument, KeepsTheDigitsOfANumberThatIsNoIntegerOf64Bits) {
 // The parser decodes such a string in parts of a few kilobytes.
 TEST(JsonDocument, JoinsThePartsOfALongStringWithEscapes) {
   for (size_t before = 0; before < 20; ++before) {
-    std::string json(before, 'a'), text = json;
+    std::string text(before, 'a');
+    std::string json = '"' + text;
     for (int i = 0; i < 1000; ++i) {
       json += R"(\"日\ud83d\ude00)";
       text += "\"日😀";
     }
-    json = '"' + json + '"';
+    json += '"';
     ASSERT_EQ(JsonDocument(json).root().text(), text);
   }
 }
