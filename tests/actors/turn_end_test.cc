@@ -5,7 +5,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/error.h"
 
-namespace troupe {
+namespace troupe::turn_end_test {
 namespace {
 
 TEST(TurnEnd, OnlyTroupesOwnTemporaryErrorIsARefusal) {
@@ -43,4 +43,4 @@ TEST(TurnEnd, AClientDoesNotHearThatItsRunGaveWayInADeadlock) {
 }
 
 }  // namespace
-}  // namespace troupe
+}  // namespace troupe::turn_end_test
