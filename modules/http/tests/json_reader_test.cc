@@ -35,6 +35,11 @@ TEST(JsonNumbers, TinyOnesAreZero) {
     EXPECT_EQ(NumberAs<double>("float64", text), 0.0) << text;
 }
 
+// Boost 1.81 refuses such a number, and later versions read it as zero.
+TEST(JsonNumbers, AnExponentThatOverflowsGivesNoOtherValue) {
+  EXPECT_EQ(NumberAs<double>("float64", "0.00000000000000000001e-2147483639").value_or(0.0), 0.0);
+}
+
 TEST(JsonNumbers, ThoseBeyondTheirTypeAreRefused) {
   EXPECT_EQ(NumberAs<uint64_t>("uint64", "18446744073709551615"), UINT64_MAX);
   EXPECT_EQ(NumberAs<uint64_t>("uint64", "18446744073709551616"), std::nullopt);
