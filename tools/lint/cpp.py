@@ -1,6 +1,7 @@
 """The checks of C++: clang-tidy for each new file, and the compiler for each other changed one.
 
-Both read the file by itself, so both notice a missing include.
+Both read the file by itself, so both notice a missing include. A header that its source includes first
+is by itself there, so clang-tidy checks the two in one run.
 """
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +18,7 @@ TIDY_CONFIG = HERE / "clang-tidy.yaml"
 COMPAT = Path("tools/cmake/compat")
 PACKAGES = Path("/var/lib/dpkg/status")  # Changes with each compiler, tool and system header.
 REMARK = re.compile(r"^(?=\S.*:\d+:\d+: warning: )", re.M)
+FIRST_DIRECTIVE = re.compile(r'\A(?://.*\n|\n)*#include "(?:.*/)?(.*)"')
 NO_TARGET = ("No target of the preset `check` compiles or includes this file, so its options are unknown. Add it to "
              "a target. If only a script or another project builds it, add an OBJECT library under if(TROUPE_CHECK).")
 
@@ -57,9 +59,13 @@ class Tidying:
     path: Path
     command: Command
     clang: str  # The major version.
+    header: Path | None  # It is checked, too.
+
+    def files(self) -> list[Path]:
+        return [self.path, self.header] if self.header else [self.path]
 
     def title(self) -> str:
-        return f"clang-tidy {self.path}"
+        return " ".join(["clang-tidy", *map(str, self.files())])
 
     def words(self) -> list[str]:
         return [version_of(f"clang-tidy-{self.clang}"), digest(TIDY_CONFIG), *self.compiler_line()]
@@ -73,12 +79,23 @@ class Tidying:
         return [f"clang-{self.clang}", *self.options(), str(self.path.absolute())]
 
     def find_faults(self) -> str:
-        status, output = run([f"clang-tidy-{self.clang}", "--quiet", f"--config-file={TIDY_CONFIG}",
+        shown = [f"--header-filter=/{re.escape(self.header.name)}$"] if self.header else []
+        status, output = run([f"clang-tidy-{self.clang}", "--quiet", f"--config-file={TIDY_CONFIG}", *shown,
                               str(self.path.absolute()), "--", *self.options()])
         if status:
             return output or f"clang-tidy ended with status {status}"
         # clang-tidy also shows a remark about another file, if one of its notes points into this one.
-        return "".join(remark for remark in REMARK.split(output) if remark.startswith(f"{self.path.absolute()}:"))
+        remarks = REMARK.split(output)[1:]
+        return "".join(remark for remark in remarks if real_path(remark.split(":")[0]) in self.files())
+
+
+def own_header(source: Path, tree: Tree) -> Path | None:
+    """Returns the new header beside a new source, if the source begins by including it."""
+    header = source.with_suffix(".h")
+    if source == header or source not in tree.new or header not in tree.new:
+        return None
+    first = FIRST_DIRECTIVE.match(source.read_text(errors="replace"))
+    return header if first and first[1] == header.name else None
 
 
 def check_of(unit: Compilation | Tidying, results: Cache) -> Check:
@@ -121,10 +138,13 @@ def check_cpp(tree: Tree, clang: str, runner: Runner) -> None:
         return
     preset = CheckPreset(runner.jobs)
     units: list[Compilation | Tidying] = []
-    for path in paths:
+    headers = {path: own_header(path, tree) for path in paths}
+    for path in sorted(headers.keys() - headers.values()):
         command = preset.command_for(path)
-        if command:
-            units.append(Tidying(path, command, clang) if path in tree.new else Compilation(path, command))
+        if command and path in tree.new:
+            units.append(Tidying(path, command, clang, headers[path]))
+        elif command:
+            units.append(Compilation(path, command))
         elif path in tree.new:
             runner.fail(f"clang-tidy {path}", NO_TARGET)
         else:

@@ -149,21 +149,23 @@ class LintTest(ProjectTest):
             "layer/tests/deep_test.cc": nested,
             "layer/slow.cc": "struct Big { Big(const Big&); int size; };\nint SizeOf(Big big) { return big.size; }\n",
             "layer/lacks.cc": "Size lacks;\n",
+            "layer/late.h": "#pragma once\nSize Late();\n",
+            "layer/late.cc": '#include "troupe/size.h"\n#include "troupe/late.h"\n',
             "layer/leans.h": "#pragma once\nSize Leans();\n",
             "layer/old.cc": CPP["layer/old.cc"] + "Made made;\n",
             "layer/unused.h": "#pragma once\n", "stray.cc": "int stray;\n"})
-        self.expect(passed=["clang-tidy layer/new.cc", "compiler layer/moved.cc"],
+        self.expect(passed=["clang-tidy layer/late.cc", "compiler layer/moved.cc"],
                     failed=["compiler layer/leans.h", "compiler layer/old.cc", *(f"clang-tidy {name}" for name in (
-                        "layer/new.h", "layer/tests/deep_test.cc", "layer/slow.cc", "layer/lacks.cc",
-                        "layer/unused.h", "stray.cc"))])
+                        "layer/new.cc layer/new.h", "layer/tests/deep_test.cc", "layer/slow.cc", "layer/lacks.cc",
+                        "layer/late.h", "layer/unused.h", "stray.cc"))])
         for fault in (r"new.h:5:.*bugprone-integer-division", r"deep_test.cc:1:.*cognitive-complexity",
                       r"slow.cc:2:.*performance-unnecessary-value", r"lacks.cc:1:.*Size", r"leans.h:2:.*Size",
-                      r"old.cc:5:.*Made", r"stray.cc\nNo target", r"unused.h\nNo target"):
+                      r"late.h:2:.*Size", r"old.cc:5:.*Made", r"stray.cc\nNo target", r"unused.h\nNo target"):
             self.assertRegex(self.output, fault)
         self.assertNotRegex(self.output, r"old\.h:\d+:\d+: warning")
 
     def test_another_clone_checks_only_what_has_changed(self):
-        new = ["clang-tidy layer/new.cc", "clang-tidy layer/new.h"]
+        new = ["clang-tidy layer/new.cc layer/new.h"]
         self.begin(CPP)
         self.write({**GOOD_CPP, "layer/old.cc": CPP["layer/old.cc"] + "// Changed.\n"})
         self.expect(passed=[*new, "compiler layer/old.cc"])
@@ -187,7 +189,7 @@ class LintTest(ProjectTest):
             self.commit()
         self.write({"layer/size.h": CPP["layer/size.h"] + "// Changed.\n"})
         self.commit()
-        self.expect(passed=["clang-tidy layer/new.cc", "clang-tidy layer/new.h", "compiler layer/size.h"])
+        self.expect(passed=["clang-tidy layer/new.cc layer/new.h", "compiler layer/size.h"])
 
     def test_fails_without_the_history(self):
         self.begin(SCRIPTS)
