@@ -249,7 +249,7 @@ void ServingShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& c
   const UnloadedActor* unloaded =
       IsErase(call->header()) ? cold.FindUnloaded(callee.id()) : nullptr;
   if (unloaded != nullptr && !unloaded->rows) {
-    const ActorId actor = callee.id();
+    const ActorId& actor = callee.id();
     return cold.ListRows(actor,
                          [this, actor, &type = callee.type(), call = kj::mv(call)]() mutable {
                            Give(host.clock().Now(), kj::mv(call), Activate(actor, type));
