@@ -189,11 +189,14 @@ void ColdActors::Tick() {
     Loading& load = found->second;
     if (load.permit != nullptr) {
       GoOn(actor);
-    } else if ((load.permit = memory_.budget().TakeLoadPermit()) != nullptr) {
+      continue;
+    }
+    load.permit = memory_.budget().TakeLoadPermit();
+    if (load.permit == nullptr) {
+      waiting_.push_back(actor);
+    } else {
       load.read_bytes = 0;
       LoadRows(actor);
-    } else {
-      waiting_.push_back(actor);
     }
   }
   std::vector<ActorId> due;
