@@ -283,6 +283,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
     return kj::heap<Tasks>(machine_.control().log(), "node task failed");
   }
   Task<void> StartWorkers();
+  void StopWorkers();
   kj::Promise<void> OrDiskFailure(kj::Promise<void> work);
   Task<void> WatchDisk();
   Task<void> AwaitRepair(bool repairs);
@@ -451,6 +452,14 @@ Task<void> Node::Impl::StartWorkers() {
   tasks_->add(disk_->KeepWatchingLog());
   tasks_->add(WatchDisk());
   tasks_->add(AwaitRepair(has_found_damage));
+}
+
+// The control loop may run on after this, so all that uses the workers ends with them.
+void Node::Impl::StopWorkers() {
+  watchdog_ = nullptr;
+  workers_.Stop();
+  tasks_ = NewTasks();
+  requests_ = nullptr;  // From now on, requests of the old workers are ignored.
 }
 
 // ---- The disk
@@ -654,7 +663,7 @@ Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
         disk_->EndLog().AsPromise().exclusiveJoin(host.timer().afterDelay(ToKj(kDrainAskLimit)));
     co_await noted;
   }
-  workers_.Stop();  // Nothing is awaited after this, because the node's tasks use the workers.
+  StopWorkers();
 }
 
 // Begins to leave if an operator has removed this node. Afterwards the process idles instead of
@@ -721,13 +730,10 @@ Task<void> Node::Impl::Rejoin(Outcast outcast) {
   machine_.control().log().Warning(
       "stops serving and joins again",
       {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});
-  watchdog_ = nullptr;
-  workers_.Stop();
+  StopWorkers();
   for (const auto& extension : extensions_) extension->Stop();
   saw_whole_voters_ = false;
   boot_ = 0;
-  tasks_ = NewTasks();
-  requests_ = nullptr;  // From now on, requests of the old workers are ignored.
   auto options = options_.membership;
   options.joins_only = true;
   options.advertise = membership_->Introduce().address;

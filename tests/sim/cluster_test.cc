@@ -406,6 +406,14 @@ TEST_P(ClusterTest, AnOrderlyStopHandsItsShardsOver) {
   StopAndCheck(traffic);
 }
 
+// The control loop runs on for a moment after Drain(), or for long in a program that embeds a node.
+TEST_P(ClusterTest, NothingUsesTheWorkersOfANodeThatHasEnded) {
+  Start({"a", "b", "c"});
+  cluster_->Await(cluster_->node("b").Drain(absl::Seconds(20)).then([] { return 0; }));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_FALSE(cluster_->world().log().Contains("the watchdog failed"));
+}
+
 TEST_P(ClusterTest, FiveNodesSurviveTwoDeathsAtOnce) {
   Start({"a", "b", "c", "d", "e"});
   ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->NewestMap()->voters.size() == 5; }));
