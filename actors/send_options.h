@@ -21,6 +21,13 @@ namespace troupe {
 
 inline constexpr size_t kIdempotencyKeyBytesMax = 256;
 
+// The place of a call in a session of its client (calls/session_call.h).
+struct SessionCall {
+  uint64_t session = 0;  // A hash of the session's name. The shard binds it to the principal.
+  uint64_t number = 0;   // From 1 on.
+  uint64_t oldest = 0;   // The client retries no call with a lower number.
+};
+
 struct SendOptions {
   static SendOptions From(CallOptions options) {
     return {.deadline = options.deadline,
@@ -39,8 +46,9 @@ struct SendOptions {
   // The method's annotations $Troupe.deadline and $Troupe.readOnly.
   absl::Duration usual_deadline = kDeadlineDefault;
   bool is_read = false;
-  bool ignores_declared_errors = false;              // See TellOptions.
-  capnp::StructSchema (*params_schema)() = nullptr;  // Null if the caller does not know it.
+  bool ignores_declared_errors = false;               // See TellOptions.
+  capnp::StructSchema (*params_schema)() = nullptr;   // Null if the caller does not know it.
+  std::optional<SessionCall> session = std::nullopt;  // Counts only together with `id`.
 
   absl::Duration TimeLimit() const { return deadline.value_or(usual_deadline); }
 };

@@ -81,7 +81,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
   if (options.id) {
     header.id = ClientCall{*options.id, kChosenId};
-    ProxyIfOfSession(header);
+    if (options.session) ProxyForSession(*options.session, header);
   }
   const absl::Time now = router_.host_.clock().Now();
   return router_.Begin(owner_, std::move(header), std::move(params), now,

@@ -191,11 +191,10 @@ TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
 class SessionCallsTest : public ClientCallsTest {
  protected:
   static CallHeader HeaderOf(uint64_t number, uint64_t oldest, const char* token, uint64_t key) {
-    SendOptions options{.metadata = {{kAuthorization, token}}};
-    SetSessionCall({.session = 7, .number = number, .oldest = oldest}, options);
-    CallHeader header{
-        .actor = {}, .id = ClientCall{{key, number}, kChosenId}, .metadata = options.metadata};
-    ProxyIfOfSession(header);
+    CallHeader header{.actor = {},
+                      .id = ClientCall{{key, number}, kChosenId},
+                      .metadata = {{kAuthorization, token}}};
+    ProxyForSession({.session = 7, .number = number, .oldest = oldest}, header);
     return header;
   }
   // Returns "conflict" if the session has ended the call, or has another with its number.
@@ -251,10 +250,6 @@ TEST_F(SessionCallsTest, IsForgottenWhenTheKeyOfItsLastCallWouldBe) {
   Pass(absl::Minutes(2));
   FailOver();
   EXPECT_THAT(stored_, ::testing::IsEmpty());
-}
-
-TEST_F(SessionCallsTest, LeavesNoEntryInTheMetadataOfItsCalls) {
-  EXPECT_EQ(HeaderOf(1, 1, "ann", 0).metadata, (CallMetadata{{kAuthorization, "ann"}}));
 }
 
 TEST_F(ClientCallsTest, AnInterruptedCallIsNotOpenedTwice) {

@@ -63,7 +63,7 @@ std::optional<HttpReply> ReadSession(const HttpRequest& request, uint32_t format
     return Problem(503, "this cluster has no sessions before `troupe raise-level` is run",
                    "disconnected");
   }
-  SetSessionCall(*call, options);
+  options.session = call;
   return std::nullopt;
 }
 
