@@ -1,8 +1,8 @@
 #include "troupe/actors/names/actor_name.h"
 
 #include <algorithm>
-#include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -33,10 +33,13 @@ absl::StatusOr<ActorId> ActorNamed(std::string_view name, const ClusterState& ma
 }
 
 absl::StatusOr<uint64_t> TypeNamed(std::string_view name, const ClusterState& map) {
-  const std::string type(name);
-  std::vector<uint64_t> found, similar;
+  // Each call by HTTP gets here, so the usual name costs no allocation.
+  const absl::string_view type(name.data(), name.size());
+  const bool has_id = absl::StrContains(type, '@');
+  absl::InlinedVector<uint64_t, 2> found, similar;
   for (const HostedType& known : map.types) {
-    if (type == known.name || type == IdText(known.id) || type == known.name + IdText(known.id)) {
+    if (type == known.name ||
+        (has_id && (type == IdText(known.id) || type == known.name + IdText(known.id)))) {
       found.push_back(known.id);
     } else if (absl::EqualsIgnoreCase(type, known.name)) {
       similar.push_back(known.id);
@@ -45,7 +48,8 @@ absl::StatusOr<uint64_t> TypeNamed(std::string_view name, const ClusterState& ma
   if (found.empty()) found = std::move(similar);
   // A new interface may take the name of a retired one.
   const auto retired = [&map](uint64_t id) { return IsRetired(map, id); };
-  if (!std::ranges::all_of(found, retired)) std::erase_if(found, retired);
+  if (found.size() > 1 && !std::ranges::all_of(found, retired))
+    found.erase(std::remove_if(found.begin(), found.end(), retired), found.end());
   if (found.size() == 1) return found.front();
   if (found.empty()) {
     return absl::NotFoundError(absl::StrCat("no node hosts actors of type ", type,
