@@ -1,6 +1,7 @@
 #include "troupe/http/server/http_connection.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -25,9 +26,19 @@ kj::Duration TimeForTransfer(size_t bytes) { return 30 * kj::SECONDS + TimeOnSlo
 Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer) {
   for (size_t count = 1; !request_.closes; ++count) {
     request_ = {};
-    auto head = ReceiveHead(count == 1 ? kHeadLimit : sizes_.idle_limit);
-    std::optional<HttpReply> reply = co_await head;
-    if (input_.empty()) co_return;
+    if (unused() == "\r\n") used_ += 2;
+    if (unused().empty()) {
+      const kj::Duration idle_limit = count == 1 ? kHeadLimit : sizes_.idle_limit;
+      auto first = Receive(kFirstReadBytes, timer_.now() + idle_limit);
+      const size_t received = co_await first;
+      if (!Keep(received)) co_return;
+    }
+    size_t head_bytes = FindHead(0);
+    if (head_bytes == 0 && !BeginsTls(unused()[0])) {
+      auto rest = ReceiveRestOfHead();
+      head_bytes = co_await rest;
+    }
+    std::optional<HttpReply> reply = TakeHead(head_bytes);
     request_.closes |= reply.has_value();
     if (reply && on_bad_head) on_bad_head(*reply);
     if (!reply) {
@@ -37,7 +48,8 @@ Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer)
       if (stream_.get() == nullptr) co_return;
     }
     auto sent = Send(*std::move(reply));
-    co_await sent;
+    reply.reset();  // An unread answer must not be held twice.
+    if (!IsReadyNow(sent)) co_await sent;
     if (body_waits_ && !request_.closes) {
       HttpBody ignored(request_, kReadBytesMax);
       auto skipped = ReceiveBody(ignored);
@@ -53,48 +65,73 @@ Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer)
   co_await closed;
 }
 
-// ---- Reading
+// ---- Time limits
 
-// Adds to `input_`. Resolves to false if nothing more comes in time.
-kj::Promise<bool> HttpConnection::Receive(size_t bytes_max, kj::TimePoint deadline) {
-  input_.erase(0, std::exchange(used_, 0));
-  const size_t before = input_.size();
-  input_.resize(before + bytes_max);
-  if (input_.capacity() > 2 * input_.size()) input_.shrink_to_fit();
-  return stream_->tryRead(input_.data() + before, 1, bytes_max)
-      .exclusiveJoin(timer_.atTime(deadline).then([] { return size_t{0}; }))
-      .then([this, before](size_t n) {
-        input_.resize(before + n);
-        received_bytes_ += n;
-        return n > 0;
-      });
+// Resolves to 0 at `deadline`. Each request moves the deadline, nearly always to a later time. So
+// the alarm stays where it is, and is set again when it rings too early.
+kj::Promise<size_t> HttpConnection::WhenLate(kj::TimePoint deadline) {
+  deadline_ = deadline;
+  if (!alarm_time_ || deadline < *alarm_time_) SetAlarm();
+  return late_.MakePromise();
 }
 
-// Sets `request_`, or returns what is wrong with it. Leaves `input_` empty if no request comes.
-Task<std::optional<HttpReply>> HttpConnection::ReceiveHead(kj::Duration idle_limit) {
-  if (unused() == "\r\n") used_ += 2;
-  if (unused().empty()) {
-    auto first = Receive(kFirstReadBytes, timer_.now() + idle_limit);
-    const bool came = co_await first;
-    if (!came) co_return std::nullopt;
+void HttpConnection::SetAlarm() {
+  alarm_time_ = deadline_;
+  alarm_ = Continuation(timer_.atTime(deadline_), [this](kj::Maybe<kj::Exception>&&) {
+    if (late_.waiting() && deadline_ > *alarm_time_) return SetAlarm();
+    alarm_time_.reset();
+    late_.Fulfill(0);
+  });
+}
+
+// ---- Reading
+
+// Resolves to the number of bytes to Keep(), which is 0 if nothing more comes in time.
+kj::Promise<size_t> HttpConnection::Receive(size_t bytes_max, kj::TimePoint deadline) {
+  filled_ -= used_;
+  std::memmove(input_.data(), input_.data() + std::exchange(used_, 0), filled_);
+  const size_t needed = filled_ + bytes_max;
+  if (input_.size() < needed || input_.capacity() > 2 * needed) {
+    input_.resize(needed);
+    if (input_.capacity() > 2 * needed) input_.shrink_to_fit();
   }
-  if (BeginsTls(unused()[0]))
-    co_return Problem(400, "this port does not use TLS: use http:// or ws://");
+  auto read = stream_->tryRead(input_.data() + filled_, 1, bytes_max);
+  return read.exclusiveJoin(WhenLate(deadline));
+}
+
+// Returns false if nothing has come.
+bool HttpConnection::Keep(size_t received_bytes) {
+  filled_ += received_bytes;
+  received_bytes_ += received_bytes;
+  return received_bytes > 0;
+}
+
+size_t HttpConnection::FindHead(size_t searched) const {
+  return HeadSize(unused().substr(0, sizes_.head_bytes), searched);
+}
+
+// Resolves to the size of the head, or to 0 if it is too large or too late.
+Task<size_t> HttpConnection::ReceiveRestOfHead() {
   const kj::TimePoint deadline = timer_.now() + kHeadLimit;
-  for (size_t searched = 0; searched < sizes_.head_bytes;) {
-    const std::string_view input = unused().substr(0, sizes_.head_bytes);
-    if (const size_t size = HeadSize(input, searched); size > 0) {
-      used_ += size;
-      co_return ReadHead(input.substr(0, size), request_);
-    }
-    searched = input.size();
-    if (searched == sizes_.head_bytes) break;
+  for (size_t searched = unused().size(); searched < sizes_.head_bytes;
+       searched = unused().size()) {
     auto more = Receive(std::min(kFirstReadBytes, sizes_.head_bytes - searched), deadline);
-    const bool came = co_await more;
-    if (!came) co_return Problem(408, "the headers have not come in time");
+    const size_t received = co_await more;
+    if (!Keep(received)) break;
+    if (const size_t bytes = FindHead(searched); bytes > 0) co_return bytes;
   }
-  co_return Problem(431, absl::StrCat("the request has more than ", sizes_.head_bytes,
-                                      " bytes of path and headers"));
+  co_return 0;
+}
+
+// Sets `request_`, or returns what is wrong with it. `bytes` is 0 if the head has no end.
+std::optional<HttpReply> HttpConnection::TakeHead(size_t bytes) {
+  const std::string_view input = unused();
+  if (BeginsTls(input[0])) return Problem(400, "this port does not use TLS: use http:// or ws://");
+  used_ += bytes;
+  if (bytes > 0) return ReadHead(input.substr(0, bytes), request_);
+  if (input.size() < sizes_.head_bytes) return Problem(408, "the headers have not come in time");
+  return Problem(431, absl::StrCat("the request has more than ", sizes_.head_bytes,
+                                   " bytes of path and headers"));
 }
 
 kj::Promise<HttpReply> HttpConnection::WithBody(
@@ -102,12 +139,13 @@ kj::Promise<HttpReply> HttpConnection::WithBody(
   if (!body_waits_) return use("");
   auto body = kj::heap<HttpBody>(request_, sizes_.body_bytes);
   auto received = ReceiveBody(*body);
-  return received.then(
-      [this, body = kj::mv(body), use = kj::mv(use)]() mutable -> kj::Promise<HttpReply> {
-        if (!body->problem) return use(std::move(body->text));
-        request_.closes = true;
-        return *std::move(body->problem);
-      });
+  auto go_on = [this, body = kj::mv(body), use = kj::mv(use)]() mutable -> kj::Promise<HttpReply> {
+    if (!body->problem) return use(std::move(body->text));
+    request_.closes = true;
+    return *std::move(body->problem);
+  };
+  if (IsReadyNow(received)) return go_on();
+  return received.then(kj::mv(go_on));
 }
 
 kj::Promise<void> HttpConnection::ReceiveBody(HttpBody& body) {
@@ -137,8 +175,8 @@ Task<void> HttpConnection::ReceiveRest(HttpBody& body, std::function<void(size_t
     hold(have);
     auto more = Receive(std::clamp(have / 2, kFirstReadBytes, kReadBytesMax),
                         began + TimeForTransfer(have));
-    const bool came = co_await more;
-    if (!came) body.problem = Problem(408, "the body has not come in time");
+    const size_t received = co_await more;
+    if (!Keep(received)) body.problem = Problem(408, "the body has not come in time");
     used_ += body.Take(unused());
     if (count % kStepsAtOnce != 0) continue;
     auto pause = timer_.afterDelay(0 * kj::SECONDS);
@@ -149,29 +187,37 @@ Task<void> HttpConnection::ReceiveRest(HttpBody& body, std::function<void(size_t
 // ---- Writing
 
 kj::Promise<void> HttpConnection::Write(std::string text) {
-  auto kept = kj::heap(std::move(text));
-  auto written = stream_->write(kept->data(), kept->size());
-  // Most writes end at once, and never get here.
-  auto stuck = kj::evalLater([this, bytes = kept->size()]() -> kj::Promise<void> {
-    auto late = timer_.afterDelay(TimeForTransfer(bytes)).then([]() -> kj::Promise<void> {
-      return Overloaded("the transfer took too long");
-    });
-    if (buffers_ == nullptr) on_held(bytes);
-    if (buffers_ == nullptr || !buffers_->Counts(bytes)) return late;
+  output_ = std::move(text);
+  const size_t bytes = output_.size();
+  auto written = stream_->write(output_.data(), bytes);
+  if (IsReadyNow(written)) {
+    std::string().swap(output_);
+    return written;
+  }
+  auto stuck =
+      WhenLate(timer_.now() + TimeForTransfer(bytes)).then([](size_t) -> kj::Promise<void> {
+        return Overloaded("the transfer took too long");
+      });
+  if (buffers_ == nullptr) {
+    on_held(bytes);
+  } else if (buffers_->Counts(bytes)) {
     auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
     auto ended = transfer->Ended();
     transfer->Hold(bytes);
-    return late.exclusiveJoin(kj::mv(ended)).attach(kj::mv(transfer));
+    stuck = stuck.exclusiveJoin(kj::mv(ended)).attach(kj::mv(transfer));
+  }
+  return written.exclusiveJoin(kj::mv(stuck)).then([this] {
+    std::string().swap(output_);
+    on_held(0);
   });
-  return written.exclusiveJoin(kj::mv(stuck)).attach(kj::mv(kept)).then([this] { on_held(0); });
 }
 
-kj::Promise<void> HttpConnection::Send(HttpReply reply) {
+kj::Promise<void> HttpConnection::Send(HttpReply&& reply) {
   const bool cannot_skip = request_.expects_continue || request_.length > kReadBytesMax;
   request_.closes |= reply.closes || reply.events != nullptr || (body_waits_ && cannot_skip);
   reply.closes = request_.closes;
   if (request_.method == kj::HttpMethod::HEAD) return Write(HeadOf(reply, request_));
-  if (reply.events == nullptr) return Write(HeadOf(reply, request_) + reply.body);
+  if (reply.events == nullptr) return Write(HeadOf(reply, request_).append(reply.body));
   // The client has nothing more to say, so a read ends when it goes away.
   auto byte = kj::heap<char>();
   auto gone = stream_->tryRead(byte.get(), 1, 1).ignoreResult();

@@ -2,6 +2,9 @@
 //
 // For one event loop only. Clients may send or read slowly, on purpose or not. So each transfer has
 // a time limit, and counts in PeerBuffers.
+//
+// Serve() is the connection's state machine. It waits twice for a usual request: for its bytes, and
+// for the reply. Further coroutines run only for what comes or leaves in pieces.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +18,7 @@
 #include "troupe/http/server/http_message.h"
 #include "troupe/http/server/http_syntax.h"
 #include "troupe/rpc/peer_buffers.h"
+#include "troupe/runtime/recycled_promise.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -61,16 +65,21 @@ class HttpConnection {
     kj::Own<kj::AsyncIoStream> stream;
     std::string early_bytes;  // They have come after the request's head.
   };
-  Released Release() { return {kj::mv(stream_), input_.substr(used_)}; }
+  Released Release() { return {kj::mv(stream_), std::string(unused())}; }
 
  private:
-  std::string_view unused() const { return std::string_view(input_).substr(used_); }
-  kj::Promise<bool> Receive(size_t bytes_max, kj::TimePoint deadline);
-  Task<std::optional<HttpReply>> ReceiveHead(kj::Duration idle_limit);
+  std::string_view unused() const { return {input_.data() + used_, filled_ - used_}; }
+  kj::Promise<size_t> WhenLate(kj::TimePoint deadline);
+  void SetAlarm();
+  kj::Promise<size_t> Receive(size_t bytes_max, kj::TimePoint deadline);
+  bool Keep(size_t received_bytes);
+  size_t FindHead(size_t searched) const;
+  Task<size_t> ReceiveRestOfHead();
+  std::optional<HttpReply> TakeHead(size_t bytes);
   kj::Promise<void> ReceiveBody(HttpBody& body);
   Task<void> ReceiveRest(HttpBody& body, std::function<void(size_t bytes)> hold);
   kj::Promise<void> Write(std::string text);
-  kj::Promise<void> Send(HttpReply reply);
+  kj::Promise<void> Send(HttpReply&& reply);
   Task<void> SendEvents(HttpReply reply);
 
   kj::Timer& timer_;
@@ -78,10 +87,17 @@ class HttpConnection {
   const HttpSizes sizes_;
   kj::Own<kj::AsyncIoStream> stream_;
   std::string input_;
-  size_t used_ = 0;  // Of `input_`.
+  size_t used_ = 0, filled_ = 0;  // Of `input_`.
+  std::string output_;            // What is being written.
   size_t received_bytes_ = 0;
   HttpRequest request_;
   bool body_waits_ = false;  // The request has a body that nobody has begun to read.
+
+  // At most one read or write has a time limit at any time. See WhenLate().
+  Fulfiller<size_t> late_;
+  kj::TimePoint deadline_ = kj::origin<kj::TimePoint>();
+  std::optional<kj::TimePoint> alarm_time_;
+  Continuation alarm_;
 };
 
 // Answers one small request, and closes the connection. It is for an event loop without a server.

@@ -216,5 +216,25 @@ TEST_F(HttpConnectionTest, EndsPeersThatAreTooSlowEvenIfTheyGoOn) {
   EXPECT_THAT(deaf.error, HasSubstr("too long"));
 }
 
+TEST_F(HttpConnectionTest, EachRequestMovesTheTimeLimit) {
+  Peer &idle = Open(next_), &late = Open(next_);
+  for (int i = 0; i < 3; ++i) {
+    for (Peer* peer : {&idle, &late}) EXPECT_THAT(Read(*peer), EndsWith("|next|"));
+    Wait(619);
+    for (Peer* peer : {&idle, &late}) Send(*peer, next_);
+  }
+  for (Peer* peer : {&idle, &late}) EXPECT_THAT(Read(*peer), EndsWith("|next|"));
+  Wait(2);
+  Send(late, post_);
+  Wait(9);
+  EXPECT_EQ(Read(late), "");
+  Wait(1);
+  EXPECT_THAT(Read(late), HasSubstr("the headers have not come in time"));
+  Wait(607);
+  EXPECT_TRUE(Read(idle).empty() && !idle.ended);
+  Wait(1);
+  EXPECT_TRUE(Read(idle).empty() && idle.ended);
+}
+
 }  // namespace
 }  // namespace troupe
