@@ -53,19 +53,23 @@ absl::StatusOr<uint64_t> JsonCalls::TypeNamed(std::string_view name) {
   return type;
 }
 
+JsonCalls::SharedSchema JsonCalls::KnownSchemaOf(uint64_t type) {
+  const SharedMap map = map_();
+  const auto it = known_.find(type);
+  if (map == nullptr || it == known_.end()) return nullptr;
+  Known& known = it->second;
+  if (known.map_version != map->version && known.nodes_hash != HashOfHostingNodes(type, *map)) {
+    known_.erase(it);
+    return nullptr;
+  }
+  known.map_version = map->version;
+  return known.schema;
+}
+
 kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
+  if (SharedSchema known = KnownSchemaOf(type)) return known;
   const SharedMap map = map_();
   if (map == nullptr) return Disconnected("there is no cluster map yet");
-  auto it = known_.find(type);
-  if (it != known_.end() && it->second.map_version != map->version) {
-    const bool same = it->second.nodes_hash == HashOfHostingNodes(type, *map);
-    it->second.map_version = map->version;
-    if (!same) {
-      known_.erase(it);
-      it = known_.end();
-    }
-  }
-  if (it != known_.end()) return it->second.schema;
   auto keep = [this, type, map](SharedSchema schema) {
     known_[type] = {schema, map->version, HashOfHostingNodes(type, *map)};
     return schema;
@@ -102,20 +106,27 @@ kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::
 kj::Promise<Payload> JsonCalls::Send(const TypeSchema::Method& method, const ActorId& actor,
                                      Payload params, SendOptions options) {
   if (!options.deadline) options.deadline = method.deadline;
-  const SharedMap before = map_();
+  SharedMap before = map_();
   auto called = origin_->Call(actor, method.interface_id, method.id, std::move(params), options);
-  // A node with a newer schema may have joined meanwhile, and answered.
-  return called.then([this, type = actor.type, before](Payload&& results) -> kj::Promise<Payload> {
-    const SharedMap map = map_();
-    if (map == before || FindNodeWithNewestSchema(*map, type) == nullptr) return std::move(results);
-    return SchemaOf(type).then([results](SharedSchema) { return results; },
-                               [results](kj::Exception&&) { return results; });
-  });
+  return WithNewestSchema(called, actor.type, std::move(before)).AsPromise();
+}
+
+// A node with a newer schema may have joined during the call, and answered it.
+Task<Payload> JsonCalls::WithNewestSchema(kj::Promise<Payload>& called, uint64_t type,
+                                          SharedMap before) {
+  auto results = co_await Settled(called);
+  if (!results.ok()) co_await Fail(kj::mv(results.error()));
+  const SharedMap map = map_();
+  if (map != before && FindNodeWithNewestSchema(*map, type) != nullptr) {
+    auto fetched = SchemaOf(type);
+    co_await Settled(fetched);
+  }
+  co_return std::move(results).value();
 }
 
 const TypeSchema::Method& JsonCalls::NewestForm(const TypeSchema::Method& method) const {
   for (const auto& [type, known] : known_) {
-    if (known.schema->Find(method.interface_id, method.id) == &method) return method;
+    if (&known.schema->plans() == method.plans) return method;
   }
   for (const auto& [type, known] : known_) {
     if (const auto* newer = known.schema->Find(method.interface_id, method.id)) return *newer;
@@ -125,11 +136,10 @@ const TypeSchema::Method& JsonCalls::NewestForm(const TypeSchema::Method& method
 
 std::string JsonCalls::ResultsOf(const TypeSchema::Method& method, Payload results) {
   const TypeSchema::Method& newest = NewestForm(method);
-  const bool needs_newest =
-      &newest != &method && KnownFields(method.schema.getResultType()).FindUnknown(results);
+  const bool needs_newest = &newest != &method && KnownFields(method.results).FindUnknown(results);
   const TypeSchema::Method& form = needs_newest ? newest : method;
   IncomingMessage message(std::move(results), Share(origin_));
-  const auto root = message.root().getAs<capnp::DynamicStruct>(form.schema.getResultType());
+  const auto root = message.Struct().as<capnp::DynamicStruct>(form.results);
   // The texts in the results of troupe's own methods may have been cut within a letter.
   return method.interface_id == kHasWorkflowsInterface ? ToJson(root, *map_(), *form.plans)
                                                        : ResultsToJson(root, *map_(), *form.plans);
@@ -149,7 +159,7 @@ std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Met
 
 Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view json) {
   OutgoingMessage message;
-  auto root = message.root().initAs<capnp::DynamicStruct>(method.schema.getParamType());
+  auto root = message.root().initAs<capnp::DynamicStruct>(method.params);
   if (!json.empty()) FromJson(json, root, origin_, *map_(), hides_type, *method.plans);
   return message.Take();
 }

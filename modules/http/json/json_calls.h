@@ -21,6 +21,7 @@
 #include "troupe/actors/registry.h"
 #include "troupe/http/json/type_schema.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -41,6 +42,8 @@ class JsonCalls {
   // the nodes that host it run an old version of troupe, which cannot send schemas. Other errors
   // are those of any call.
   kj::Promise<SharedSchema> SchemaOf(uint64_t type);
+  // Returns that schema if it is kept here, and otherwise null.
+  SharedSchema KnownSchemaOf(uint64_t type);
 
   // Converts the parameters of a call from a JSON object to a message. An empty text counts as an
   // empty object. Throws the same errors as FromJson().
@@ -80,6 +83,7 @@ class JsonCalls {
     uint64_t nodes_hash = 0;   // Hash of the processes that host the type.
   };
 
+  Task<Payload> WithNewestSchema(kj::Promise<Payload>& called, uint64_t type, SharedMap before);
   // Returns the same method in the newest schema that was fetched, which may be `method` itself.
   const TypeSchema::Method& NewestForm(const TypeSchema::Method& method) const;
 

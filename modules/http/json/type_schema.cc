@@ -254,6 +254,8 @@ void TypeSchema::AddMethods(capnp::InterfaceSchema interface) {
     Method out{method.getProto().getName().cStr(), method, interface.getProto().getId(),
                method.getOrdinal()};
     out.plans = &plans_;
+    out.params = method.getParamType();
+    out.results = method.getResultType();
     for (auto annotation : method.getProto().getAnnotations()) {
       if (annotation.getId() == kReadOnlyMark) out.read_only = true;
       if (annotation.getId() == kDeadlineMark) {

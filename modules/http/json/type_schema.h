@@ -38,6 +38,7 @@ class TypeSchema {
     std::optional<absl::Duration> deadline = std::nullopt;  // As the schema sets it.
     std::vector<capnp::StructSchema> errors = {};           // $Troupe.throws.
     const JsonPlans* plans = nullptr;                       // The plans() of its TypeSchema.
+    capnp::StructSchema params = {}, results = {};          // Of `schema`, which looks them up.
   };
 
   // Throws FAILED if `encoded` is not a message of EncodeTypeSchema().

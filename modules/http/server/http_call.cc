@@ -49,9 +49,9 @@ kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
 CallMetadata WithTrace(const CallMetadata& metadata, const HttpRequest& request) {
   constexpr size_t kTraceparentBytesMax = 128, kTracestateBytesMax = 512;
   constexpr size_t kRoomForIdentity = 1024;
-  const std::string state(request.Header(kTracestate));
   const size_t parent_bytes = request.traceparent.size();
   if (parent_bytes == 0 || parent_bytes > kTraceparentBytesMax) return metadata;
+  const std::string state(request.Header(kTracestate));
   const CallMetadata traced = metadata.With(kTraceparent, request.traceparent);
   const bool fits = state.size() <= kTracestateBytesMax &&
                     traced.bytes() + state.size() + kRoomForIdentity <= kCallMetadataBytesMax;
@@ -70,12 +70,12 @@ bool TakesString(capnp::Type type) {
 
 // Returns the parameters in the query as a JSON object. The values of Bool, floating-point, list,
 // map, set and struct fields must be JSON already, such as `true` in `?dry=true`. All other values
-// become JSON strings.
+// become JSON strings. Without parameters, the text is empty.
 std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method) {
   std::string out;
   for (const auto& [name, value] : request.query) {
     bool quoted = true;
-    for (const auto field : method.schema.getParamType().getFields()) {
+    for (const auto field : method.params.getFields()) {
       const auto proto = field.getProto();
       if (proto.getName() == name.c_str() || FormerNames(proto.getAnnotations()).contains(name))
         quoted = TakesString(field.getType());
@@ -83,7 +83,7 @@ std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method)
     absl::StrAppend(&out, out.empty() ? "{" : ",", QuotedJson(name), ":",
                     quoted ? QuotedJson(value) : value);
   }
-  return out.empty() ? "{}" : out + "}";
+  return out.empty() ? out : out + "}";
 }
 
 std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::string& body,
@@ -168,9 +168,9 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
                    Throw(Failed(absl::StrCat("the key has ", actor.key.size(), " bytes; at most ",
                                              kKeyBytesMax, " are allowed")));
                  }
-                 params = request.is_webhook()
-                              ? WebhookParams(request, body, *method)
-                              : calls.ParamsOf(*method, reads ? JsonOf(request, *method) : body);
+                 params = request.is_webhook() ? WebhookParams(request, body, *method)
+                          : reads              ? calls.ParamsOf(*method, JsonOf(request, *method))
+                                               : calls.ParamsOf(*method, body);
                })) {
     return Problem(400, Words(*e));
   }
@@ -188,18 +188,21 @@ kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& p
                                       Answer answer) {
   const absl::Duration limit =
       options.deadline.value_or(method->deadline.value_or(kDeadlineDefault));
-  auto succeed = [&calls, method = method, answer = std::move(answer)](Payload&& results) {
-    if (answer) return answer(std::move(results));
-    return HttpReply{.body = calls.ResultsOf(*method, std::move(results))};
-  };
   auto fail = [&host, &calls, schema = schema, method = method, has_session = has_session,
                late = host.clock().Now() + limit * 0.9](kj::Exception&& e) {
     if (auto conflict = has_session ? SessionConflictOf(e) : std::nullopt) return *conflict;
     return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
   };
+  auto succeed = [&calls, method = method, answer = std::move(answer), fail](Payload&& results) {
+    try {
+      if (answer) return answer(std::move(results));
+      return HttpReply{.body = calls.ResultsOf(*method, std::move(results))};
+    } catch (...) {
+      return fail(internal::CaughtException());
+    }
+  };
   auto reply = calls.Send(*method, actor, std::move(params), std::move(options))
-                   .then(kj::mv(succeed))
-                   .catch_(kj::mv(fail));
+                   .then(kj::mv(succeed), kj::mv(fail));
   if (!IsDown(pages)) return reply;
   return reply.exclusiveJoin(SendElsewhere(host, pages));
 }

@@ -45,12 +45,13 @@ kj::Promise<void> HttpGateway::Serve(kj::Own<kj::AsyncIoStream> stream, Identify
       HttpSizes{.body_bytes = options_.body_bytes, .idle_limit = ToKj(options_.idle_limit)});
   HttpConnection& http = *connection;
   auto answer = [this, &http, identify = std::move(identify), address = std::move(address)] {
+    auto finish = [this, &http](HttpReply&& reply) {
+      AddHeadersForScripts(http.request(), reply);
+      return std::move(reply);
+    };
+    auto fail = [finish](kj::Exception&& e) { return finish(ProblemOf(e, false)); };
     return kj::evalNow([&] { return Answer(http, identify, address); })
-        .catch_([](kj::Exception&& e) { return ProblemOf(e, false); })
-        .then([this, &http](HttpReply&& reply) {
-          AddHeadersForScripts(http.request(), reply);
-          return std::move(reply);
-        });
+        .then(kj::mv(finish), kj::mv(fail));
   };
   return http.Serve(std::move(answer))
       .AsPromise()
@@ -87,7 +88,7 @@ kj::Promise<HttpReply> HttpGateway::Answer(HttpConnection& http, const Identify&
     if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
     if (auto why = WhyForbidden(pages_, calls_, request, identify)) return *std::move(why);
   }
-  if (more_ != nullptr && more_->Has(request) && (request.reads() || route == nullptr)) {
+  if (more_ != nullptr && (request.reads() || route == nullptr) && more_->Has(request)) {
     if (auto why = WhyNotMethod("GET, HEAD", request)) return *std::move(why);
     if (more_->HasEvents(request)) return StreamEvents(request, identify, address);
     return more_->Show(request, identify);
@@ -204,13 +205,15 @@ kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string
   if (calls_.map() == nullptr) return NoMapYet();
   const auto type = calls_.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
-  return calls_.SchemaOf(*type).then([this, &request, body = std::move(body), &identify](
-                                         JsonCalls::SharedSchema schema) -> kj::Promise<HttpReply> {
+  auto send = [this, &request, body = std::move(body),
+               &identify](JsonCalls::SharedSchema schema) -> kj::Promise<HttpReply> {
     HttpCall call{std::move(schema)};
     auto why = call.Read(calls_, request, body, identify);
     if (!why) return call.Send(host_, calls_, pages_);
     return *std::move(why);
-  });
+  };
+  if (auto known = calls_.KnownSchemaOf(*type)) return send(std::move(known));
+  return calls_.SchemaOf(*type).then(kj::mv(send));
 }
 
 HttpReply HttpGateway::StreamEvents(const HttpRequest& request, const Identify& identify,
@@ -248,10 +251,10 @@ std::optional<HttpReply> HttpGateway::WhyNotFromPage(const HttpRequest& request)
     return RefusePage(host_, absl::StrCat("scripts of the web site ", request.origin,
                                           " may not call this cluster (setting http-origins)"));
   }
-  const bool is_file = more_ != nullptr && more_->KindOf(request) == HttpPages::Kind::kFile;
-  if (is_file || !request.origin.empty()) return {};
+  if (!request.origin.empty()) return {};
   const std::string site = request.Header("sec-fetch-site");
   if (site.empty() || site == "none" || site == "same-origin") return {};
+  if (more_ != nullptr && more_->KindOf(request) == HttpPages::Kind::kFile) return {};
   return RefusePage(host_, "a web page has sent this request without the header Origin");
 }
 

@@ -15,14 +15,17 @@ std::string HttpRequest::Header(std::string_view name) const {
   std::string out;
   const char* comma = "";
   for (const auto& [known, value] : headers) {
-    if (known == name) absl::StrAppend(&out, std::exchange(comma, ", "), value);
+    if (known == name) out.append(std::exchange(comma, ", ")).append(value);
   }
   return out;
 }
 
 bool HttpRequest::HeaderHas(std::string_view name, const char* item) const {
-  for (const absl::string_view one : absl::StrSplit(Header(name), ',')) {
-    if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(one), item)) return true;
+  for (const auto& [known, value] : headers) {
+    if (known != name) continue;
+    for (const absl::string_view one : absl::StrSplit(value, ',')) {
+      if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(one), item)) return true;
+    }
   }
   return false;
 }
@@ -74,9 +77,15 @@ HttpReply Problem(unsigned status, std::string_view detail, std::string_view kin
 
 std::string HeadOf(const HttpReply& reply, const HttpRequest& request) {
   const unsigned status = reply.status;
-  std::string out = absl::StrCat("HTTP/1.1 ", status, " ", StatusText(status).cStr(), "\r\n");
-  const auto add = [&out](const char* name, const absl::AlphaNum& value) {
-    absl::StrAppend(&out, name, ": ", value, "\r\n");
+  // There is room for the usual head, and for a small body behind it.
+  constexpr size_t kUsualHeadBytes = 128, kSmallBodyBytes = 16 << 10;
+  std::string out;
+  out.reserve(kUsualHeadBytes + reply.headers.size() +
+              std::min(reply.body.size(), kSmallBodyBytes));
+  absl::StrAppend(&out, "HTTP/1.1 ", status, " ", StatusText(status).cStr(), "\r\n");
+  const auto add = [&out](absl::string_view name, const absl::AlphaNum& value) {
+    out.append(name.data(), name.size()).append(": ");
+    out.append(value.data(), value.size()).append("\r\n");
   };
   if (reply.closes || request.is_1_0) add("Connection", reply.closes ? "close" : "keep-alive");
   if (reply.events != nullptr) {
@@ -97,7 +106,7 @@ std::string HeadOf(const HttpReply& reply, const HttpRequest& request) {
     add("X-Content-Type-Options", "nosniff");
     if (!absl::StrContains(reply.headers, "Cache-Control:")) add("Cache-Control", "no-cache");
   }
-  absl::StrAppend(&out, reply.headers, "\r\n");
+  out.append(reply.headers).append("\r\n");
   return out;
 }
 

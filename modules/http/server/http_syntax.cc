@@ -1,6 +1,7 @@
 #include "troupe/http/server/http_syntax.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "absl/strings/ascii.h"
@@ -15,6 +16,7 @@ namespace {
 
 // Of headers, of parameters and of parts of a path. Each takes far more memory than its text.
 constexpr ptrdiff_t kHeadItemsMax = 128;
+constexpr size_t kUsualHeadersMax = 12;
 constexpr size_t kChunkLineBytesMax = 8 << 10;
 
 // Removes the text up to `separator` and that itself, and returns the text.
@@ -25,19 +27,26 @@ std::string_view TakeUntil(char separator, std::string_view& text) {
 }
 
 std::string_view WithoutBlanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
+  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
+  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+  return text;
 }
 
 bool HasControls(std::string_view text) {
   return std::ranges::any_of(text, [](char c) { return absl::ascii_iscntrl(c) && c != '\t'; });
 }
 
+constexpr auto kIsOfToken = [] {
+  std::array<bool, 256> table = {};
+  for (const unsigned char c : std::string_view("-!#$%&'*+.^_`|~0123456789")) table[c] = true;
+  for (size_t i = 0; i < 26; ++i) table['a' + i] = table['A' + i] = true;
+  return table;
+}();
+
 // Removes a token (RFC 9110, 5.6.2), such as the name of a header, and returns it.
 std::string_view TakeToken(std::string_view& text) {
-  const auto end = std::ranges::find_if_not(text, [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("-!#$%&'*+.^_`|~", c);
-  });
+  const auto end = std::ranges::find_if_not(text, [](unsigned char c) { return kIsOfToken[c]; });
   const std::string_view token(text.begin(), end);
   text.remove_prefix(token.size());
   return token;
@@ -84,7 +93,8 @@ std::string Expected(const char* where, const std::string& expected, std::string
 }
 
 std::string Decoded(std::string_view text, kj::DecodeUriOptions options, HttpRequest& request) {
-  if (text.find_first_of("%+") == text.npos) return std::string(text);
+  if (std::ranges::none_of(text, [](char c) { return c == '%' || c == '+'; }))
+    return std::string(text);
   const auto decoded = kj::decodeBinaryUriComponent({text.data(), text.size()}, options);
   if (decoded.hadErrors) {
     request.mistake =
@@ -104,6 +114,7 @@ bool ReadTarget(std::string_view target, HttpRequest& request) {
     request.host = TakeUntil('/', path);
     if (request.host.empty() || absl::StrContains(request.host, '@')) return false;
   }
+  request.path.reserve(std::ranges::count(path, '/') + 1);
   const bool ends_empty = path.ends_with('/');
   while (!path.empty()) request.path.push_back(Decoded(TakeUntil('/', path), {}, request));
   if (ends_empty) request.path.emplace_back();
@@ -172,11 +183,12 @@ std::optional<HttpReply> ReadFraming(HttpRequest& request) {
 }
 
 void ReadTimeout(const std::string& seconds, HttpRequest& request) {
+  if (seconds.empty()) return;
   const double most = absl::ToDoubleSeconds(kDeadlineMax);
   if (double value = 0; seconds.find_first_not_of("0123456789.") == seconds.npos &&
                         absl::SimpleAtod(seconds, &value) && value > 0 && value <= most) {
     request.timeout = absl::Seconds(value);
-  } else if (!seconds.empty()) {
+  } else {
     request.mistake = Expected("header Request-Timeout",
                                absl::StrCat("a number of seconds from 0 to ", most), seconds);
   }
@@ -231,6 +243,7 @@ std::optional<HttpReply> ReadHead(std::string_view head, HttpRequest& request) {
   std::string_view line = next_line();
   if (line.empty()) line = next_line();  // Some clients end a body with an extra line.
   if (auto why = ReadRequestLine(line, request)) return why;
+  request.headers.reserve(kUsualHeadersMax);
   while (!(line = next_line()).empty()) {
     if (!IsHeader(line))
       return Problem(400, Expected("header", "NAME: VALUE", TakeUntil(':', line)));
