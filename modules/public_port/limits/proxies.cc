@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 
 namespace troupe {
 namespace {
@@ -32,7 +33,8 @@ absl::uint128 NumberOf(const in6_addr& ip) {
 
 std::string PeerText(const in6_addr& ip) {
   char text[INET6_ADDRSTRLEN];
-  if (IN6_IS_ADDR_V4MAPPED(&ip)) return inet_ntop(AF_INET, ip.s6_addr + 12, text, sizeof text);
+  if (const uint8_t* const v4 = ip.s6_addr + 12; IN6_IS_ADDR_V4MAPPED(&ip))
+    return absl::StrCat(+v4[0], ".", +v4[1], ".", +v4[2], ".", +v4[3]);
   return std::string("[") + inet_ntop(AF_INET6, &ip, text, sizeof text) + "]";
 }
 

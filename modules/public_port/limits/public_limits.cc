@@ -247,12 +247,16 @@ absl::Duration PublicLimits::ChargeFanOut(absl::Time now, uint64_t owner, size_t
   const std::lock_guard lock(mutex_);
   if (fan_out_.Wait(now, key, rate) >= kFanOutDebtMax) return rate.each * deliveries;
   fan_out_.Charge(now, key, rate, deliveries);
+  fan_out_refused_until_ = std::max(fan_out_refused_until_, now + fan_out_.Wait(now, key, rate));
   return absl::ZeroDuration();
 }
 
 std::optional<Refusal> PublicLimits::WhyNoFanOut(absl::Time now, const Owner& owner) {
+  std::unique_lock lock(mutex_);
+  if (now >= fan_out_refused_until_) return std::nullopt;  // This spares most requests the hash.
+  lock.unlock();
   const std::string key = absl::StrCat(HashOfOwner(owner.text()));
-  const std::lock_guard lock(mutex_);
+  lock.lock();
   const absl::Duration wait = fan_out_.Wait(now, key, Rate::PerSecond(options_.fan_out_rate));
   if (wait == absl::ZeroDuration()) return std::nullopt;
   return OverLimit(PublicReason::kFanOut, owner, options_.fan_out_rate,

@@ -142,6 +142,7 @@ class PublicLimits {
   size_t bytes_max_ = SIZE_MAX;
   // Each kind has its own table, so that the many keys of one do not push out those of another.
   RateTable requests_, new_connections_, of_rules_, fan_out_;
+  absl::Time fan_out_refused_until_ = absl::InfinitePast();  // For any owner.
   Figures figures_;
 };
 

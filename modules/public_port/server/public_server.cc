@@ -53,7 +53,8 @@ struct PublicServer::Connection {
         answering(its_answering),
         http(worker.host.timer(), nullptr, kj::mv(stream),
              {kPublicHeadBytes, worker.options.limits.body_bytes,
-              IdleLimitOf(worker.self.registry)}) {
+              IdleLimitOf(worker.self.registry)}),
+        address(worker.shared.proxies.ClientOf(from)) {
     http.on_held = [this](size_t bytes) { seat.HoldBytes(bytes); };
   }
 
@@ -105,10 +106,10 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
                                {.address = worker_.shared.proxies.ClientOf(open.peer)});
   };
   auto answer = [this, &open = *connection] {
-    if (open.via == Via::kDirect) return Answer(open);
+    if (open.via == Via::kDirect) return Answer(open).AsPromise();
     // A proxy takes a request without an answer for a failure of the node, and then sends it nobody
     // for a while. So the request of an evicted connection is answered.
-    return open.answering.wrap(Answer(open)).catch_([](kj::Exception&&) {
+    return open.answering.wrap(Answer(open).AsPromise()).catch_([](kj::Exception&&) {
       HttpReply reply = Problem(503, "this server has no room for the request", "overloaded");
       reply.closes = true;
       return reply;
@@ -122,40 +123,43 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
 }
 
 // Every answer leaves through here, so no error can reach the public unfiltered.
-kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
+Task<HttpReply> PublicServer::Answer(Connection& connection) {
   ++unanswered_;
-  return kj::evalNow([&] { return Route(connection); })
-      .attach(kj::defer([this] { --unanswered_; }))
-      .catch_(
-          [](kj::Exception&& e) { return ProblemOf(TroupeError(e.getType(), Words(e)), false); })
-      .then([this, &connection](HttpReply&& inside) {
-        const HttpRequest& request = connection.http.request();
-        const std::string what = inside.status < 400 ? "" : PathForLog(request);
-        HttpReply reply =
-            worker_.refusals.ForPublic(std::move(inside), what, {.address = connection.address});
-        reply.closes |= !drain_.fulfiller->isWaiting();
-        reply.headers += "Vary: Origin\r\n";
-        if (reply.policy.empty() && reply.events == nullptr)
-          reply.headers += "Cache-Control: no-store\r\n";
-        if (std::exchange(connection.script_reads, false) && !request.origin.empty())
-          LetScriptRead(request, reply);
-        return Pace(connection, std::move(reply));
-      });
+  auto routed =
+      kj::evalNow([&] { return Route(connection); }).attach(kj::defer([this] { --unanswered_; }));
+  auto inside = co_await Settled(routed);
+  HttpReply reply =
+      inside.ok() ? std::move(inside.value())
+                  : ProblemOf(TroupeError(inside.error().getType(), Words(inside.error())), false);
+  const HttpRequest& request = connection.http.request();
+  const std::string what = reply.status < 400 ? "" : PathForLog(request);
+  reply = worker_.refusals.ForPublic(std::move(reply), what, {.address = connection.address});
+  reply.closes |= !drain_.fulfiller->isWaiting();
+  reply.headers += reply.policy.empty() && reply.events == nullptr
+                       ? "Vary: Origin\r\nCache-Control: no-store\r\n"
+                       : "Vary: Origin\r\n";
+  if (std::exchange(connection.script_reads, false) && !request.origin.empty())
+    LetScriptRead(request, reply);
+  if (const absl::Duration wait = Pace(connection, reply); wait > absl::ZeroDuration()) {
+    auto paced = worker_.host.timer().afterDelay(ToKj(wait));
+    co_await paced;
+  }
+  co_return reply;
 }
 
 // The limits count neither refusals nor requests such as /health, which must never be refused. An
-// address that makes too many of these waits for its answers.
-kj::Promise<HttpReply> PublicServer::Pace(Connection& connection, HttpReply reply) {
+// address that makes too many of these waits for its answers. Returns how long.
+absl::Duration PublicServer::Pace(Connection& connection, HttpReply& reply) {
   const size_t bytes = connection.http.TakeReceivedBytes();
-  if (std::exchange(connection.is_counted, false) && reply.status != 429) return reply;
+  if (std::exchange(connection.is_counted, false) && reply.status != 429)
+    return absl::ZeroDuration();
   reply.closes |= connection.http.request().chunked;  // Skipping tiny chunks is expensive.
   const absl::Time now = worker_.self.Now();
   const Rate rate = Rate::PerSecond(kUncountedPerSecond);
   const absl::Duration wait = uncounted_.Wait(now, connection.address, rate);
   if (wait < kPaceMax)
     uncounted_.Charge(now, connection.address, rate, 1 + bytes / kBytesPerUncounted);
-  if (wait == absl::ZeroDuration()) return reply;
-  return worker_.host.timer().afterDelay(ToKj(wait)).then([reply] { return reply; });
+  return wait;
 }
 
 kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
@@ -163,8 +167,10 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const HttpRequest& request = connection.http.request();
   const auto& route = *FindRoute(kPublicRoutes, request);
   const PublicPath path = route.id;
-  connection.address =
-      worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
+  if (connection.via == Via::kProxy) {
+    connection.address =
+        worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
+  }
   // The seat moves to the client before any answer can wait, or a client could fill the port in the
   // proxy's name. Only the proxy's own health checks count for nobody.
   const absl::Time now = worker_.self.Now();

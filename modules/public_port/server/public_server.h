@@ -33,8 +33,8 @@ class PublicServer {
   struct Connection;
   kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer, Seat& seat,
                           kj::Canceler& answering);
-  kj::Promise<HttpReply> Answer(Connection& connection);
-  kj::Promise<HttpReply> Pace(Connection& connection, HttpReply reply);
+  Task<HttpReply> Answer(Connection& connection);
+  absl::Duration Pace(Connection& connection, HttpReply& reply);
   kj::Promise<HttpReply> Route(Connection& connection);
   kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
   HttpReply Refuse(const Connection& connection, const Refusal& refusal);

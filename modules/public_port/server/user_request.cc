@@ -108,8 +108,11 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   wish_ = {verb, *type, request_.path[2]};
   if (verb == Verb::kRead) co_return co_await Stream();
 
-  auto found = worker_.calls.SchemaOf(*type);
-  const JsonCalls::SharedSchema schema = co_await found;
+  JsonCalls::SharedSchema schema = worker_.calls.KnownSchemaOf(*type);
+  if (schema == nullptr) {
+    auto found = worker_.calls.SchemaOf(*type);
+    schema = co_await found;
+  }
   if (const auto* method = schema->Find(request_.path[3])) wish_.method = method->schema;
   if (!wish_.method || !worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1], schema.get(), request_.path[3]));
@@ -137,8 +140,10 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
   auto counted = worker_.call_shares.Count(owner_, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
-  auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
+  if (!IsReadyNow(checked)) {
+    auto verdict = co_await Settled(checked);
+    if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
+  }
   // A client may hold its body back until its user is banned.
   if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
   auto sent = wish_.verb == Verb::kCall
@@ -146,11 +151,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
                               ChargedAnswer(worker_, owner_, address_, *call.method))
                   : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is evicted, so it goes on counting.
-  auto shared = sent.fork();
-  worker_.open_calls.add(shared.addBranch()
-                             .then([](HttpReply&&) {}, [](kj::Exception&&) {})
-                             .attach(std::move(counted)));
-  auto answered = shared.addBranch();
+  auto answered = RunIn(worker_.open_calls, sent.attach(std::move(counted)));
   co_return co_await answered;
 }
 

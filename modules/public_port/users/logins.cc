@@ -1,6 +1,6 @@
 #include "troupe/public_port/users/logins.h"
 
-#include <openssl/sha.h>
+#include <openssl/evp.h>
 
 #include <algorithm>
 
@@ -77,8 +77,12 @@ kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::st
   if (token.empty()) return AnonymousUserAt(address);
   if (token.size() > kUserTokenBytesMax)
     return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"), address);
+  // SHA256() would look the algorithm up for each token, which takes longer than the hash.
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   Digest digest;
-  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest.data());
+  const int hashed =
+      EVP_Digest(token.data(), token.size(), digest.data(), nullptr, sha256, nullptr);
+  if (hashed != 1) return Overloaded(kNoLoginNow, ErrorCode::kBusy);
   const absl::Time now = ClusterClock::Of(host_).Now();
   Remembered entry{nullptr, absl::InfiniteFuture(), node_.keys()};
   const auto known = cache_.find(digest);

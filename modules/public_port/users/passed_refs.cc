@@ -39,6 +39,7 @@ void CollectRefs(const capnp::DynamicValue::Reader& value, std::set<ActorId>& ou
 std::set<ActorId> RefsPassed(const Payload& params, capnp::StructSchema schema,
                              kj::Own<CallOrigin> origin) {
   std::set<ActorId> out;
+  if (schema.getProto().getStruct().getPointerCount() == 0) return out;
   IncomingMessage message(params, kj::mv(origin));
   CollectRefs(message.root().getAs<capnp::DynamicStruct>(schema), out);
   return out;

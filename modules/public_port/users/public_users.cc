@@ -159,7 +159,7 @@ std::optional<kj::Promise<void>> PublicUsers::Judge(const SharedUser& user, cons
 kj::Promise<void> PublicUsers::Check(const SharedUser& user, const Wish& wish,
                                      const Payload& params) {
   auto later = Judge(user, wish, params);
-  return later ? kj::mv(*later) : kj::Promise<void>(kj::READY_NOW);
+  return later ? kj::mv(*later) : ReadyNow();
 }
 
 // Each doubt needs one yes. An error of the asked method counts as no, but an actor that cannot be
