@@ -2,10 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-
 namespace troupe {
 namespace {
 
@@ -85,42 +81,6 @@ void WriteSpan(absl::Duration span, capnp::DynamicStruct::Builder out) {
   out.set(fields[0], seconds);
   if (seconds != INT64_MAX && seconds != INT64_MIN)
     out.set(fields[1], absl::ToInt64Nanoseconds(span - absl::Seconds(seconds)));
-}
-
-std::string FormatSpan(ValueForm form, absl::Duration span) {
-  if (absl::AbsDuration(span) == kEndless) return span == kEndless ? "Infinity" : "-Infinity";
-  const bool is_time = form == ValueForm::kTime;
-  const absl::Time time = absl::UnixEpoch() + (is_time ? span : absl::AbsDuration(span));
-  const int64_t seconds = absl::ToUnixSeconds(time);
-  // Some parsers take only 3, 6 or 9 digits after the point.
-  std::string fraction =
-      absl::StrFormat(".%09d", absl::ToInt64Nanoseconds(time - absl::FromUnixSeconds(seconds)));
-  while (fraction.ends_with("000")) fraction.resize(fraction.size() - 3);
-  if (fraction == ".") fraction.clear();
-  if (!is_time) return absl::StrCat(span < absl::ZeroDuration() ? "-" : "", seconds, fraction, "s");
-  return absl::StrCat(absl::FormatTime("%E4Y-%m-%dT%H:%M:%S", time, absl::UTCTimeZone()), fraction,
-                      "Z");
-}
-
-std::optional<absl::Duration> ParseSpan(ValueForm form, std::string_view text) {
-  if (text == "Infinity" || text == "-Infinity") return text[0] == '-' ? -kEndless : kEndless;
-  const std::string copy(text);
-  // Abseil would stop at a zero byte, and skip spaces.
-  for (const char c : copy) {
-    if (!absl::ascii_isgraph(c)) return std::nullopt;
-  }
-  absl::Duration span;
-  if (form == ValueForm::kTime) {
-    // Abseil would take the "30" of "30-01-31" for the year 30.
-    absl::Time time;
-    if (copy.find('-', 1) < 4 || !absl::ParseTime(absl::RFC3339_full, copy, &time, nullptr))
-      return std::nullopt;
-    span = time - absl::UnixEpoch();
-  } else if (!absl::ParseDuration(copy, &span)) {
-    return std::nullopt;
-  }
-  if (absl::AbsDuration(span) == kEndless) return std::nullopt;  // It has overflowed.
-  return absl::Floor(span, absl::Nanoseconds(1));
 }
 
 const char* ExpectedSpan(ValueForm form) {

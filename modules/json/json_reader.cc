@@ -30,6 +30,7 @@
 #include "capnp/schema.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/limits.h"
+#include "troupe/actors/calls/values.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/secrets.h"
@@ -40,7 +41,6 @@
 #include "troupe/json/json_message.h"
 #include "troupe/json/json_plan.h"
 #include "troupe/json/json_slots.h"
-#include "troupe/json/json_spans.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 
@@ -286,8 +286,8 @@ class JsonReader {
       case ValueForm::kSet:
         return ReadEntries(in, plan, out);
       case ValueForm::kTime:
-      case ValueForm::kDuration:
-        return StoreSpan(SpanIn(in, plan.form), out);
+      case ValueForm::kDuration:  // A Time has the same fields.
+        return plain::Duration::Write(SpanIn(in, plan.form), schema::Duration::Builder(out));
     }
   }
 
@@ -448,8 +448,8 @@ class JsonReader {
     if (plan.kind == Which::DATA)
       return KeyMeaning::OfBytes(entries.decoded.emplace_front(BytesIn(key)));
     if (plan.form == ValueForm::kTime || plan.form == ValueForm::kDuration) {
-      const StoredSpan span = SpanIn(key, plan.form);
-      return {KeyMeaning::InOrder(span.seconds), span.nanoseconds};
+      const timespec span = absl::ToTimespec(absl::UnixEpoch() + SpanIn(key, plan.form));
+      return {KeyMeaning::InOrder(span.tv_sec), static_cast<uint32_t>(span.tv_nsec)};
     }
     if (plan.kind == Which::INTERFACE || plan.is_actor_ref) {
       const ActorId actor = ActorIn(key);
@@ -465,8 +465,8 @@ class JsonReader {
   }
 
   // A bare number is refused, because some callers would mean seconds and others milliseconds.
-  StoredSpan SpanIn(const Value& in, ValueForm form) const {
-    const auto span = ParseJsonSpan(form, in.text());
+  absl::Duration SpanIn(const Value& in, ValueForm form) const {
+    const auto span = ParseSpan(form, in.text());
     if (!span) Refuse(ExpectedSpan(form), in);
     return *span;
   }

@@ -11,16 +11,17 @@
 #include "capnp/message.h"
 #include "capnp/schema.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/calls/values.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/secrets.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/json/json.h"
 #include "troupe/json/json_message.h"
 #include "troupe/json/json_output.h"
 #include "troupe/json/json_plan.h"
 #include "troupe/json/json_slots.h"
-#include "troupe/json/json_spans.h"
 #include "troupe/json/service_names.h"
 #include "troupe/runtime/fail.h"
 
@@ -177,8 +178,10 @@ class JsonWriter {
       case ValueForm::kSet:
         return WriteEntries(value, plan);
       case ValueForm::kTime:
-      case ValueForm::kDuration:
-        return WriteJsonSpan(plan.form, value, out_);
+      case ValueForm::kDuration:  // A Time has the same fields.
+        out_.AddQuoted(
+            FormatSpan(plan.form, plain::Duration::Read(schema::Duration::Reader(value))));
+        return;
     }
   }
 

@@ -19,6 +19,13 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::ThrowsMessage;
 
+std::string TimeByAbseil(absl::Time time) {
+  std::string text = absl::FormatTime("%E4Y-%m-%dT%H:%M:%E9S", time, absl::UTCTimeZone());
+  for (int i = 0; i < 3 && text.ends_with("000"); ++i) text.resize(text.size() - 3);
+  if (text.ends_with('.')) text.pop_back();
+  return text + "Z";
+}
+
 class JsonMessage : public ::testing::Test {
  protected:
   // Returns what comes back of the text, or the error.
@@ -66,40 +73,48 @@ TEST_F(JsonMessage, FindsWhatNeedsAnEscapeAtEachPlaceOfAText) {
   }
 }
 
-TEST_F(JsonMessage, ConvertsTimesAsFormatSpanDoes) {
+TEST_F(JsonMessage, ConvertsTimesAsAbseilDoes) {
   Random random(1);
   for (int i = 0; i < 20'000; ++i) {
     // From before the year 0 to behind the year 9999.
     const absl::Duration span =
         absl::Seconds(static_cast<int64_t>(random.Below(330'000'000'000)) - 70'000'000'000) +
         absl::Nanoseconds(i % 2 == 0 ? random.Below(1'000'000'000) : random.Below(3) * 1'000'000);
-    const std::string json = TimeAsJson(FormatSpan(ValueForm::kTime, span));
+    const std::string json = TimeAsJson(TimeByAbseil(absl::UnixEpoch() + span));
     ASSERT_EQ(FromJson<Stamped::Value>(json).at, absl::UnixEpoch() + span) << json;
     ASSERT_EQ(Echo<Stamped>(json), json);
   }
 }
 
-TEST_F(JsonMessage, AcceptsTheTimesThatParseSpanAccepts) {
+TEST_F(JsonMessage, WritesTheMostDistantTimesAsAbseilDoes) {
+  for (const int64_t seconds : {INT64_MIN + 1, -(int64_t{1} << 50), INT64_MAX - 1}) {
+    EXPECT_EQ(FormatSpan(ValueForm::kTime, absl::Seconds(seconds)),
+              TimeByAbseil(absl::FromUnixSeconds(seconds)));
+  }
+}
+
+TEST_F(JsonMessage, AcceptsTheTimesThatAbseilAccepts) {
   for (const char* text : {"2000-02-29T00:00:00Z", "1900-02-29T00:00:00Z", "2030-00-01T00:00:00Z",
                            "2030-13-01T00:00:00Z", "2030-04-31T00:00:00Z", "2030-01-01T24:00:00Z",
                            "2030-01-01T00:60:00Z", "2016-12-31T23:59:60Z", "2030-01-01T00:00:00.Z",
                            "2030-01-01T00:00:00,5Z", "2030-01-01T00:00:00.5xZ",
                            "2030-01-01T00:00:00.1234567891Z", "2030-01-01 00:00:00Z"}) {
-    const auto span = ParseSpan(ValueForm::kTime, text);
-    EXPECT_THAT(
-        Echo<Stamped>(TimeAsJson(text)),
-        HasSubstr(span ? TimeAsJson(FormatSpan(ValueForm::kTime, *span)) : "expected a time"));
+    absl::Time time;
+    const bool is_time = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr);
+    EXPECT_THAT(Echo<Stamped>(TimeAsJson(text)),
+                HasSubstr(is_time ? TimeAsJson(TimeByAbseil(time)) : "expected a time"));
   }
 }
 
-TEST_F(JsonMessage, ConvertsDurationsAsParseSpanAndFormatSpanDo) {
+TEST_F(JsonMessage, ReadsDurationsAsAbseilDoes) {
   const auto as_json = [](const std::string& text) { return R"({"pause":")" + text + "\"}"; };
   for (const char* text : {"0s", "007s", "1.5s", "0.000001s", "999999999.999999999s", "4294967296s",
                            "1.0000000019s", "-1.5s", "1.s", ".5s", "s", "5ms", "1.5.5s", "1s1s"}) {
-    const auto span = ParseSpan(ValueForm::kDuration, text);
-    EXPECT_THAT(
-        Echo<Paused>(as_json(text)),
-        HasSubstr(span ? as_json(FormatSpan(ValueForm::kDuration, *span)) : "expected a duration"));
+    absl::Duration span;
+    const bool is_duration = absl::ParseDuration(text, &span);
+    EXPECT_THAT(Echo<Paused>(as_json(text)),
+                HasSubstr(is_duration ? as_json(FormatSpan(ValueForm::kDuration, span))
+                                      : "expected a duration"));
   }
 }
 
