@@ -12,13 +12,14 @@
 #include "figures.h"
 #include "idle_node.h"
 #include "inside.troupe.h"
-#include "peers/typed_echo.h"
+#include "peers/libuv_sink.h"
 #include "server_process.h"
 #include "sizes.h"
 #include "stopwatch.h"
 
 namespace {
 
+constexpr double kWarmUpSeconds = 0.03;
 constexpr uint64_t kHeavyBytes = 1000000;
 constexpr double kHeavyUs = 300;
 // A call may have at most 8 MiB including its headers, so the payload must be a little smaller.
@@ -63,7 +64,7 @@ class InsideBench {
 
   void Bulk() {
     BenchCluster cluster(settings_, PinnedPlaces(1));
-    const ServerProcess sink({settings_.programs + "/troupe-bench-peer", "sink"}, ServerCpu());
+    const ServerProcess sink({settings_.programs + "/troupe-bench-sink"}, ServerCpu());
     const auto raw = [&](size_t bytes, size_t width) {
       return Rival{"libuv",
                    [&sink, bytes, width](double seconds) {

@@ -1,5 +1,5 @@
-// bench: the benchmarks of `./dev bench`. The targets are ratios and limits that do not depend on
-// how fast the machine is.
+// bench: the benchmarks of `./dev bench NAME`. The targets are ratios and limits that do not depend
+// on how fast the machine is.
 #include <signal.h>
 #include <stdlib.h>
 #include <time.h>
@@ -17,12 +17,9 @@
 #include "inside_bench.h"
 #include "instructions_bench.h"
 #include "kj/exception.h"
-#include "library_bench.h"
 #include "memory_bench.h"
 #include "peers_bench.h"
-#include "replicated_bench.h"
 #include "report.h"
-#include "rpc_bench.h"
 #include "scale_out_bench.h"
 #include "settings.h"
 #include "state_bench.h"
@@ -33,44 +30,30 @@
 namespace {
 
 constexpr char kUsage[] =
-    "usage: bench [FLAG]... [NAME]...\n\n"
+    "usage: bench NAME... [FLAG]...\n\n"
     "Measures, prints a table, and exits with 1 if a target was missed. NAME is one of\n"
-    "  rpc           calls between two processes, beside plain Cap'n Proto and a raw echo\n"
-    "  replicated    calls that change an actor on three nodes, in round trips\n"
     "  inside        large state, large calls, and idle nodes\n"
     "  growth        whether the cost of an item stays the same from 10 to 100,000 items\n"
-    "  threads       calls from 64 threads, beside calls on the client's own loop\n"
-    "  workflows     durable workflows of one step\n"
     "  failover      kills and returns of nodes under load: how long callers wait\n"
     "  scale-out     three nodes become six and three again under load; what six do more\n"
     "  memory        bytes of an actor that is active, idle, and reminded\n"
-    "Without a name all of these are run. The following run only if you name them:\n"
-    "  peers         calls beside CAF and Redis; `./dev bench --setup` installs them\n"
+    "  peers         calls beside CAF, which `./dev bench --setup` installs; two workers\n"
     "  state         more durable actors than fit into memory; takes 12 GB of disk\n"
     "  instructions  what three nodes and a client run for a call, counted by valgrind\n"
-    "`./dev bench field` measures teams, blobs, bags and MapReduce, and `./dev bench restate`\n"
-    "three nodes beside Restate, etcd and Redis. Each has a --help of its own.\n"
+    "`./dev bench` without a name times each feature beside its peer, `./dev bench restate` three\n"
+    "nodes beside Restate and etcd, and `./dev bench field` teams, blobs, bags and MapReduce.\n"
+    "Each has a --help of its own.\n"
     "\n";
-
-enum class Runs { kByDefault, kIfNamed };
 
 struct Benchmark {
   const char* name;
   void (*run)(const BenchSettings&, Report&);
-  Runs runs = Runs::kByDefault;
 };
-constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
-                                     {"replicated", RunReplicatedBench},
-                                     {"inside", RunInsideBench},
-                                     {"growth", RunGrowthBench},
-                                     {"failover", RunFailoverBench},
-                                     {"scale-out", RunScaleOutBench},
-                                     {"memory", RunMemoryBench},
-                                     {"threads", RunThreadsBench},
-                                     {"workflows", RunWorkflowsBench},
-                                     {"peers", RunPeersBench, Runs::kIfNamed},
-                                     {"state", RunStateBench, Runs::kIfNamed},
-                                     {"instructions", RunInstructionsBench, Runs::kIfNamed}};
+constexpr Benchmark kBenchmarks[] = {
+    {"inside", RunInsideBench},     {"growth", RunGrowthBench},
+    {"failover", RunFailoverBench}, {"scale-out", RunScaleOutBench},
+    {"memory", RunMemoryBench},     {"peers", RunPeersBench},
+    {"state", RunStateBench},       {"instructions", RunInstructionsBench}};
 
 struct Command {
   BenchSettings settings;
@@ -110,12 +93,9 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   const std::string help = kUsage + flags.Help();
   if (const auto code = troupe::ReadCommandLine("bench", help, flags, argc, argv)) return code;
   if (quick) out.settings.length = Length::kQuick;
-  if (out.chosen.empty()) {
-    for (const auto& benchmark : kBenchmarks) {
-      if (benchmark.runs == Runs::kByDefault) out.chosen.push_back(&benchmark);
-    }
-  }
-  return std::nullopt;
+  if (!out.chosen.empty()) return std::nullopt;
+  std::fputs(help.c_str(), stderr);
+  return 2;
 }
 
 }  // namespace

@@ -6,23 +6,6 @@
 
 namespace {
 
-class EchoActor final : public troupe::Actor<Echo, EchoState> {
-  kj::Promise<void> echo(EchoContext call) override {
-    auto data = call.getParams().getData();
-    call.getResults(capnp::MessageSize{data.size() / 8 + 8, 0}).setData(data);
-    return kj::READY_NOW;
-  }
-  kj::Promise<void> record(RecordContext call) override {
-    auto data = call.getParams().getData();
-    call.getResults(capnp::MessageSize{data.size() / 8 + 8, 0}).setData(data);
-    ++calls_;
-    return kj::READY_NOW;
-  }
-  void Save(EchoState::Builder out) const override { out.setCalls(calls_); }
-  void Load(EchoState::Reader in) override { calls_ = in.getCalls(); }
-  uint64_t calls_ = 0;
-};
-
 class CounterActor final : public troupe::Actor<Counter, CounterState> {
   kj::Promise<void> add(AddContext call) override {
     call.getResults().setValue(value_ += call.getParams().getBy());
@@ -43,5 +26,5 @@ int main(int argc, char** argv) {
   troupe::Main main(argc, argv);
   HostInsideActors(main);
   HostSavinaActors(main);
-  return main.Host<EchoActor>().Host<CounterActor>().Run();
+  return main.Host<CounterActor>().Run();
 }

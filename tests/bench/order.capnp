@@ -1,4 +1,4 @@
-# Durable actors for the benchmarks `state`, `workflows` and `restate`.
+# Durable actors for the benchmarks `state` and `instructions`.
 
 @0xa9d5f31c7e804b62;
 
@@ -17,13 +17,5 @@ struct OrderState {
 interface Shop $Troupe.actor(state = "ShopState") {
   sell @0 (id :Text) -> () $Troupe.workflow;
   sold @1 () -> (count :UInt64) $Troupe.readOnly;
-  sellThree @2 (id :Text) -> () $Troupe.workflow;
-  # Has three effects, each of which does nothing and returns 1. Adds their sum to `sold`.
 }
 struct ShopState { sold @0 :UInt64; }
-
-interface DurableCounter $Troupe.actor(state = "DurableCounterState") {
-  add @0 (by :UInt64) -> (value :UInt64);
-  value @1 () -> (value :UInt64) $Troupe.readOnly;
-}
-struct DurableCounterState { value @0 :UInt64; }

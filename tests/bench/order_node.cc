@@ -1,4 +1,4 @@
-// The node of the benchmarks `state`, `workflows` and `restate`: hosts the actors of order.capnp.
+// The node of the benchmarks `state` and `instructions`: hosts the actors of order.capnp.
 #include "order.troupe.h"
 #include "troupe/actors/main.h"
 #include "troupe/reminders/reminders.h"
@@ -37,29 +37,12 @@ class ShopActor final : public Shop::Actor {
   static Task<void> Sell(Workflow& flow) {
     co_return flow.Step("sell", [](ShopActor& shop) { ++shop.state_.sold; });
   }
-  static Task<void> SellThree(Workflow& flow) {
-    uint64_t sold = 0;
-    for (const char* name : {"first", "second", "third"}) {
-      auto effect = flow.Offload(name, [](std::string) { return uint64_t{1}; });
-      const uint64_t result = co_await effect;
-      sold += result;
-    }
-    flow.Step("sell", [sold](ShopActor& shop) { shop.state_.sold += sold; });
-  }
   Task<uint64_t> Sold() const override { co_return state_.sold; }
-};
-
-class DurableCounterActor final : public DurableCounter::Actor {
-  Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
-  Task<uint64_t> Value() const override { co_return state_.value; }
 };
 
 }  // namespace
 
 int main(int argc, char** argv) {
   troupe::Main main(argc, argv);
-  return main.Host<OrderActor>({.durable = true})
-      .Host<ShopActor>({.durable = true})
-      .Host<DurableCounterActor>({.durable = true})
-      .Run();
+  return main.Host<OrderActor>({.durable = true}).Host<ShopActor>({.durable = true}).Run();
 }

@@ -44,8 +44,7 @@ interface Clerk $Troupe.actor(state = "ClerkState") {
   pong @3 (clerks :UInt64, left :UInt64) -> ();
   transfer @4 (to :UInt64) -> ();
   add @5 (by :UInt64) -> (count :UInt64);
-  mirror @6 (data :Data) -> (data :Data) $Troupe.readOnly;
-  relay @7 (clerks :UInt64, left :UInt64) -> ();
+  relay @6 (clerks :UInt64, left :UInt64) -> ();
 }
 struct ClerkState { count @0 :UInt64; }
 

@@ -110,7 +110,6 @@ class ClerkActor final : public Clerk::Actor {
     Count(0);
   }
   Task<uint64_t> Add(uint64_t by) override { co_return count_ += by; }
-  Task<std::string> Mirror(std::string data) const override { co_return data; }
 
   // Counts a call. Returns true if its job goes on, and otherwise tells the boss.
   bool Count(uint64_t left) {

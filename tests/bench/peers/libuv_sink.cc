@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "echo_peer.h"
+#include "libuv_sink.h"
 #include "stopwatch.h"
 
 namespace {
