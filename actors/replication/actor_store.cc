@@ -100,7 +100,7 @@ Version ActorStore::VersionOf(const ActorId& actor) const {
 
 ActorStore::Entry& ActorStore::Insert(ActorView actor) {
   auto& entry = *actors_.try_emplace(static_cast<ActorId>(actor)).first;
-  in_order_.insert(&entry);
+  in_order_.insert(in_order_.end(), &entry);  // Snapshots, disks and backups come in order.
   if (actor.type == kRowType) ++rows_;
   key_bytes_ += actor.key.size();
   return entry;
@@ -245,13 +245,6 @@ void ActorStore::Preserve(const Entry& entry) {
     if (stored.version <= view.batch_ && !stored.tombstone() && actor >= view.first_)
       view.old_.insert(entry);
   }
-}
-
-const StoredActor* ActorStore::Find(const View& view, const ActorId& actor) const {
-  if (const auto old = view.old_.find(actor); old != view.old_.end())
-    return old->second.tombstone() ? nullptr : &old->second;
-  const StoredActor* held = Find(actor);
-  return held != nullptr && held->version <= view.batch_ ? held : nullptr;
 }
 
 void ActorStore::Scan(const View& view,

@@ -124,7 +124,7 @@ class ActorStore {
   // costs nothing until an actor changes, and then keeps the actor's old value.
   //
   // The view of a partial store also has a snapshot of the disk. To use it, read images from that
-  // snapshot into a new ActorStore, and pass the view to Find() or Scan() of the new store.
+  // snapshot into a new ActorStore, and pass the view to Scan() of the new store.
   class View {
    public:
     explicit View(Version batch, std::shared_ptr<RecordReader> disk = nullptr)
@@ -147,7 +147,6 @@ class ActorStore {
     std::map<ActorId, StoredActor> old_;
   };
   std::shared_ptr<View> OpenView(Version last_batch);
-  const StoredActor* Find(const View& view, const ActorId& actor) const;
   // Like the other Scan(), but begins at the view's first actor. Passes null for an actor that did
   // not exist at the time of the view.
   void Scan(const View& view,

@@ -16,7 +16,7 @@ void Follower::EnterEpoch(Epoch epoch, ReplicaId primary) {
   seq_ = synced_at_ = request_ = assembling_ = 0;
   DropReads();
   std::string().swap(deferred_);
-  next_chunk_ = 0;
+  next_chunk_ = stored_chunks_ = 0;
 }
 
 void Follower::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
@@ -66,7 +66,7 @@ void Follower::OnReportRequest(const ReplicaMessage& message, const ReportReques
     if (again && (next_chunk_ > 0 || reading_ != nullptr)) return;
     DropReads();
     mode_ = Mode::kLearning;
-    next_chunk_ = 0;
+    next_chunk_ = stored_chunks_ = 0;
     assembling_ = 0;
     std::string().swap(deferred_);
   } else {
@@ -245,7 +245,26 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
     if (replica_.disk) replica_.disk->OnMended();
   }
   replica_.Keep(now, Updates(std::move(for_disk)));
+  if (replica_.disk && !replica_.no_room)
+    replica_.disk->OnChunk(now, replica_.store, replica_.lineage, replica_.position);
+  RaiseStoredChunks();
   if (snapshot.last) AcknowledgeAfterFlush(out);
+}
+
+// For each checkpoint that waits for the record store, a learner leaves one chunk unacknowledged.
+// So a snapshot comes no faster than it leaves the memory again (P3.8). Returns true if more chunks
+// may be acknowledged than before.
+bool Follower::RaiseStoredChunks() {
+  const bool waits = mode_ == Mode::kLearning && replica_.disk.has_value();
+  const size_t unstored = waits ? replica_.disk->begun_checkpoints() : 0;
+  if (stored_chunks_ + unstored >= next_chunk_) return false;
+  stored_chunks_ = next_chunk_ - static_cast<uint32_t>(unstored);
+  return true;
+}
+
+void Follower::OnWritten(ReplicaEffects& out) {
+  if (mode_ != Mode::kLearning || epoch_ != replica_.promised || !RaiseStoredChunks()) return;
+  out.send.push_back({primary_, UnaskedAck()});
 }
 
 // Builds an acknowledgement of the batches up to `kept`. In a durable shard, a batch counts only
@@ -261,7 +280,7 @@ Ack Follower::WhatItHas(uint64_t kept) const {
   if (mode_ == Mode::kLost) ack.sync = SyncState::kLost;
   ack.position = replica_.position;
   ack.request = request_;
-  ack.next_chunk = next_chunk_;
+  ack.next_chunk = stored_chunks_;
   return ack;
 }
 
@@ -276,14 +295,19 @@ ReplicaMessage Follower::Envelope(int64_t stamp) const {
           .no_lease = true};
 }
 
+// Returns an acknowledgement of all batches taken so far, which answers no message.
+ReplicaMessage Follower::UnaskedAck() const {
+  Ack ack = WhatItHas(seq_);
+  ack.echo = INT64_MAX;
+  ack.no_lease = true;
+  return Envelope(0).Reply(ack);
+}
+
 // Acknowledges what a durable replica has just applied, if no answer to a frame will do that.
 // Otherwise the primary would learn of the write only by its next heartbeat.
 void Follower::AcknowledgeAfterFlush(ReplicaEffects& out) {
   if (!replica_.on_disk() || mode_ != Mode::kSynced) return;
-  Ack ack = WhatItHas(seq_);
-  ack.echo = INT64_MAX;
-  ack.no_lease = true;
-  out.send.push_back({.to = primary_, .message = Envelope(0).Reply(ack), .after_flush = true});
+  out.send.push_back({.to = primary_, .message = UnaskedAck(), .after_flush = true});
 }
 
 void Follower::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {

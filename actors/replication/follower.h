@@ -32,6 +32,7 @@ class Follower {
   // knows. ShardReplica::OnBatch() explains the result.
   void OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
   bool OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out);
+  void OnWritten(ReplicaEffects& out);  // Called when a write to the disk is done.
 
  private:
   enum class Mode : uint8_t { kIdle, kReported, kLearning, kSynced, kLost };
@@ -54,8 +55,10 @@ class Follower {
   bool Take(absl::Time now, uint64_t seq, const Updates& updates);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
   void AcknowledgeAfterFlush(ReplicaEffects& out);
+  bool RaiseStoredChunks();
   Ack WhatItHas(uint64_t kept) const;
   ReplicaMessage Envelope(int64_t stamp) const;
+  ReplicaMessage UnaskedAck() const;
 
   ReplicaState& replica_;
   Epoch epoch_ = 0;
@@ -65,6 +68,8 @@ class Follower {
   uint64_t synced_at_ = 0;   // The batch with which the replica entered mode kSynced.
   uint64_t request_ = 0;     // Number of the newest ReportRequest of the epoch.
   uint32_t next_chunk_ = 0;  // The snapshot chunk that a learner needs next.
+  // The chunks below this one are acknowledged. The others wait for the record store.
+  uint32_t stored_chunks_ = 0;
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
   uint32_t chunks_ = 0;      // How many chunks that batch has.
   std::map<uint32_t, std::string> parts_;

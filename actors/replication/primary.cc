@@ -537,6 +537,7 @@ void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, Rep
     if (!peer.began_empty && peer.scope == Scope::kAll)
       peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
+    if (peer.progress == absl::InfinitePast()) TickPeers(now, out);  // Asks for another report.
   }
 }
 
@@ -550,6 +551,8 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
                    peer.stage);
   const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
   const ReplicaReport& theirs = peer.report.report();
+  if (peer.scope == Scope::kAll && theirs.entries.empty())
+    return BeginSnapshot(now, peer, {IdRange()});
   // A learner of a partial store first reports only what is above its mark. That is enough if the
   // list of changes reaches back to its position. Otherwise it must report everything (P3.30).
   const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
@@ -570,26 +573,27 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
     Cut(now, difference.restamp);
     difference = CompareLearner(*replica_.ListAll(peer.listing, again), theirs.entries, mark);
   }
+  BeginSnapshot(now, peer, std::move(difference.send));
+}
+
+void Primary::BeginSnapshot(absl::Time now, Peer& peer, std::vector<IdRange> ranges) {
   peer.listing = peer.reading = nullptr;
   peer.report.Begin(0);
-  peer.feed.emplace(replica_.store, peer.request, replica_.OpenView(), std::move(difference.send));
+  peer.feed.emplace(replica_.store, peer.request, replica_.OpenView(), std::move(ranges));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
   peer.progress = now;
   ReadForLearner(peer);
 }
 
-// Keeps the window of a snapshot filled from the disk.
+// Reads the next actors of a snapshot from the disk, if it needs them.
 void Primary::ReadForLearner(Peer& peer) {
   if (!peer.feed || !peer.feed->WantsRead() || peer.reading) return;
-  peer.reading = replica_.disk->Read(
-      peer.feed->NextRead(), [this, &peer](absl::Time now, const ReadImages& read, auto&) {
-        peer.reading = nullptr;
-        if (read.snapshot_lost) return peer.Reset();
-        peer.feed->AddChunk(now, ActorStore(now, read.images), replica_.store.mark(),
-                            read.rest.value_or(IdRange().end));
-        ReadForLearner(peer);
-      });
+  peer.reading = replica_.disk->Read(peer.feed->NextRead(),
+                                     [&peer](absl::Time, const ReadImages& read, auto&) {
+                                       peer.reading = nullptr;
+                                       read.snapshot_lost ? peer.Reset() : peer.feed->OnRead(read);
+                                     });
 }
 
 // Records the read lease that another replica grants by `ack`. The lease runs from the time at
@@ -826,6 +830,7 @@ void Primary::CollectSnapshotFor(absl::Time now, ReplicaId replica, size_t bytes
   for (Snapshot& chunk : peer.feed->Collect(now, replica_.store, bytes)) {
     Send(now, replica, peer, std::move(chunk), out);
   }
+  ReadForLearner(peer);
 }
 
 bool Primary::CollectFor(absl::Time now, Rounds& rounds, size_t learner_bytes) {

@@ -125,6 +125,7 @@ class Primary {
   std::optional<HistoryGap> FindFork(const Report& report) const;
   bool HoldsFork(ReplicaId from, Peer& peer, const Report& report, ReplicaEffects& out);
   void StartLearner(absl::Time now, Peer& peer);
+  void BeginSnapshot(absl::Time now, Peer& peer, std::vector<IdRange> ranges);
   void ReadForLearner(Peer& peer);
   void TakePosition(absl::Time now, ReplicaId from, Peer& peer, Version position,
                     ReplicaEffects& out);

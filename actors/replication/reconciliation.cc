@@ -50,16 +50,21 @@ LearnerDifference CompareLearner(std::vector<Report::Entry> own,
                                  const std::vector<Report::Entry>& theirs, Version mark) {
   LearnerDifference out;
   auto other = theirs.begin();
+  bool extends = false;  // The last range of `send` ends with the actor before this one.
   for (Report::Entry& entry : own) {
     for (; other != theirs.end() && other->actor < entry.actor; ++other)
       out.restamp.push_back({other->actor, {}});
     const bool reported = other != theirs.end() && other->actor == entry.actor;
     const Version held = reported ? other++->version : std::min(mark, entry.version);
-    if (held < entry.version) {
-      out.send.push_back(std::move(entry));
+    const bool sends = held < entry.version;
+    if (sends && extends) {
+      out.send.back().end = IdRange::Only(entry.actor).end;
+    } else if (sends) {
+      out.send.push_back(IdRange::Only(entry.actor));
     } else if (held > entry.version || entry.version == Version()) {
       out.restamp.push_back(std::move(entry));
     }
+    extends = sends && mark == Version();
   }
   for (; other != theirs.end(); ++other) out.restamp.push_back({other->actor, {}});
   return out;

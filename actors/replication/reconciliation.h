@@ -56,8 +56,9 @@ std::vector<ActorId> DifferingActors(const ActorStore& own,
 
 // The actors that must be sent to bring a learner to the primary's state.
 struct LearnerDifference {
-  // Actors of which the primary has a newer version. The snapshot contains them.
-  std::vector<Report::Entry> send;
+  // The actors of which the primary has a newer version. The snapshot contains them. Neighbours
+  // share a range, unless the lists leave out actors, which may then lie between them.
+  std::vector<IdRange> send;
   // Actors of which the learner has a newer version than the primary, or which only the learner
   // has. These changes were never confirmed to a caller, so they can be overwritten: the next batch
   // sends the primary's data to all replicas under a still higher version number.

@@ -42,6 +42,13 @@ void ReplicaDisk::Record(absl::Time now, const Updates& updates, const ActorStor
   if (book_.changed_bytes() >= kUnwrittenImageBytesMax) Checkpoint(now, store, lineage, position);
 }
 
+void ReplicaDisk::OnChunk(absl::Time now, const ActorStore& store, uint64_t lineage,
+                          Version position) {
+  // Each checkpoint writes the carried actors again, so the new ones must outweigh them.
+  const size_t least = std::max(resident_bytes_ / 2, book_.image_bytes() / 2);
+  if (IsLarge(store) && book_.changed_bytes() > least) Checkpoint(now, store, lineage, position);
+}
+
 void ReplicaDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
                        Memory memory) {
   const bool rests = std::exchange(last_at_tidy_, last_number_) == last_number_;

@@ -73,6 +73,9 @@ class ReplicaDisk {
   void Record(absl::Time now, const Updates& updates, const ActorStore& store, uint64_t lineage,
               Version position);
   void Checkpoint(absl::Time now, const ActorStore& store, uint64_t lineage, Version position);
+  // Called after Record() for a chunk of a snapshot. Prepares a checkpoint if the store is large,
+  // because nobody will use these actors soon.
+  void OnChunk(absl::Time now, const ActorStore& store, uint64_t lineage, Version position);
   // Prepares a checkpoint if that frees memory or erases an actor from the disk. A replica that
   // keeps changing gets one only when it is no larger than the entries before it, or memory is
   // short.
@@ -131,6 +134,7 @@ class ReplicaDisk {
   std::optional<absl::Duration> waiting_since() const;
   // The approximate size of all unfinished writes.
   size_t waiting_bytes() const { return waiting_bytes_; }
+  size_t begun_checkpoints() const { return begun_checkpoints_.size(); }  // Not yet done.
   size_t image_bytes() const { return book_.image_bytes(); }  // About the next checkpoint's size.
 
  private:

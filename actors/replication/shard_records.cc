@@ -88,10 +88,21 @@ std::string PrefixOf(ShardId shard, char first = kShards) {
   return key;
 }
 
+// Overwrites `key`, so that a scan needs no allocation for each record.
+const std::string& SetKey(ShardId shard, char kind, ActorView actor, std::string& key) {
+  constexpr size_t kKindAt = 1 + sizeof(uint32_t), kKeyAt = kKindAt + 1 + sizeof actor.type;
+  key.resize(kKeyAt + actor.key.size());
+  key[0] = kShards;
+  SetBigEndian(&key[1], shard, sizeof(uint32_t));
+  key[kKindAt] = kind;
+  SetBigEndian(&key[kKindAt + 1], actor.type, sizeof actor.type);
+  actor.key.copy(&key[kKeyAt], actor.key.size());
+  return key;
+}
+
 std::string KeyOf(ShardId shard, char kind, ActorView actor) {
-  std::string key = PrefixOf(shard) + kind;
-  Append(key, actor.type);
-  key += actor.key;
+  std::string key;
+  SetKey(shard, kind, actor, key);
   return key;
 }
 
@@ -104,6 +115,7 @@ PutRecord HeadRecord(const ReplicaHead& head, std::string_view damage = {}) {
 
 PutRecord RecordOf(ShardId shard, char kind, const ActorUpdate& update) {
   PutRecord record{KeyOf(shard, kind, update.actor), {}};
+  record.value.reserve(update.encoded_bytes());
   update.AppendTo(record.value);
   return record;
 }
@@ -162,16 +174,18 @@ class Reading {
   Reading(ShardId shard, RecordReader& records) : shard_(shard), records_(records) {}
 
   ReadImages Images(const DiskRead& read) {
-    std::string images;
+    std::string images, expected_key;
     std::optional<ActorId> rest;
     size_t left = read.list_from ? SIZE_MAX : read.bytes_max;
     bool sound = true;
     char kind = kImage;
     const auto take = [&](std::string_view key, std::string_view value) {
-      const auto updates = Updates::Check(value);
-      ActorUpdate image = updates && !value.empty() ? *updates->begin() : ActorUpdate();
-      sound &= (image.kind == ActorUpdate::Kind::kImage || kind == kListed) &&
-               key == KeyOf(shard_, kind, image.actor) && image.encoded_bytes() == value.size();
+      ActorUpdate image;
+      std::string_view unread = value;
+      sound = sound && image.TakeFrom(unread) && unread.empty() && image.IsWellFormed() &&
+              (image.kind == ActorUpdate::Kind::kImage || kind == kListed) &&
+              key == SetKey(shard_, kind, image.actor, expected_key);
+      if (!sound) return;
       if (read.versions_only) image.state = image.books = {};
       image.AppendTo(images);
       if ((left -= std::min(left, value.size())) == 0) rest = IdRange::Only(image.actor).end;

@@ -74,7 +74,7 @@ void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& ou
   if (replica_.options.health != nullptr)
     replica_.options.health->OnOwnDisk(replica_.DiskOwes(now));
   replica_.disk->OnWritten(number);
-  if (primary_) primary_->OnWritten(now, out);
+  primary_ ? primary_->OnWritten(now, out) : follower_.OnWritten(out);
   ToDisk(now, out);
 }
 
@@ -324,6 +324,7 @@ bool ShardReplica::CollectFor(absl::Time now, Rounds& rounds, ReplicaEffects& ou
 void ShardReplica::CollectSnapshotFor(absl::Time now, ReplicaId peer, size_t bytes,
                                       ReplicaEffects& out) {
   if (primary_) primary_->CollectSnapshotFor(now, peer, bytes, out);
+  ToDisk(now, out);
 }
 
 }  // namespace troupe

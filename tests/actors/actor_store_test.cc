@@ -50,7 +50,6 @@ TEST(ActorStore, AViewShowsOneBatchWhileLaterOnesChangeAddAndErase) {
               {.actor = {5, "e"}, .kind = ActorUpdate::Kind::kTombstone, .version = {1, 4}});
   store.RaiseMark({1, 4});
   EXPECT_EQ(show(), "a=old c=old d=old e=old ");
-  EXPECT_EQ(store.Find(*view, {5, "b"}), nullptr);
   view->ForgetBefore({5, "c"});
   EXPECT_EQ(show(), "c=old d=old e=old ");
 }

@@ -44,6 +44,15 @@ class ColdTest : public ClusterFixture {
     cluster_->node(node).ForEachReplica([&](auto& replica) { entries += replica.store().size(); });
     return entries;
   }
+  size_t BytesInMemory(const std::string& node) {
+    size_t bytes = 0;
+    cluster_->node(node).ForEachReplica([&](auto& replica) { bytes += replica.store().bytes(); });
+    return bytes;
+  }
+  void FillAll(uint32_t bytes) {
+    for (int i = 0; i < kVaults; ++i) cluster_->Await(At(i).Fill(bytes));
+    Cool();
+  }
   std::map<ActorId, Version> VaultsOnDisk(const std::string& node) {
     std::map<ActorId, Version> out;
     RecordStore& records = *cluster_->world().machine(node).record_store();
@@ -151,6 +160,64 @@ TEST_P(ColdTest, ReachNodesThatReturnOrAreNew) {
   for (const char* node : {"a", "b", "c"}) EXPECT_LE(InMemory(node), kOwnRowsMax) << node;
   cluster_->Kill("a");
   EXPECT_EQ(WithOtherBalance(2), 0);
+}
+
+TEST_P(ColdTest, AnEmptyNodeMakesItsPrimariesReadEachActorOnce) {
+  Begin();
+  cluster_->Kill("c");
+  Cool();
+  const auto scanned = [this] { return RecordsOf("a").scanned() + RecordsOf("b").scanned(); };
+  const size_t before = scanned();
+  cluster_->Restart("c");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  EXPECT_LT(scanned() - before, kVaults * 3u / 2);
+}
+
+TEST_P(ColdTest, ALearnerGetsItsSnapshotNoFasterThanItsDiskTakesIt) {
+  constexpr size_t kBytesMax = 4 * 6 * kChunkBytes;  // A few chunks for each of four shards.
+  Begin();
+  FillAll(60'000);
+  cluster_->Kill("c");
+  cluster_->Restart("c");
+  ASSERT_TRUE(cluster_->RunUntil([this] { return BytesInMemory("c") > 0; }));
+  cluster_->world().disk("c").Set(SimDiskFault::kStall);
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_LT(BytesInMemory("c"), kBytesMax);
+  cluster_->world().disk("c").Clear(SimDiskFault::kStall);
+  ASSERT_TRUE(cluster_->AwaitStable());
+  Cool();
+  EXPECT_TRUE(VaultsOnDisk("c") == VaultsOnDisk("a"));
+}
+
+TEST_P(ColdTest, ALearnerEndsWithThePrimarysActorsThroughChangesErasuresAndKills) {
+  Begin();
+  FillAll(20'000);
+  Random random(GetParam());
+  cluster_->Kill("c");
+  cluster_->Restart("c");
+  std::map<int, uint64_t> balances;
+  for (int i = 0; i < kVaults; ++i) balances[i] = 1;
+  for (int round = 0; round < 6; ++round) {
+    cluster_->RunUntil([this] { return BytesInMemory("c") > kChunkBytes / 2; }, absl::Seconds(1));
+    for (uint64_t calls = 1 + random.Below(8); calls > 0; --calls) {
+      const int i = static_cast<int>(random.Below(kVaults));
+      if (random.Chance(0.5)) {
+        cluster_->Await(At(i).Close());
+        balances.erase(i);
+      } else {
+        EXPECT_EQ(cluster_->Await(At(i).Deposit(1)), ++balances[i]);
+      }
+    }
+    if (round == 5) break;
+    round == 2 ? cluster_->Kill("c") : cluster_->PowerOff("c", SimDiskAfter::kKeep);
+    cluster_->Restart("c");
+  }
+  ASSERT_TRUE(cluster_->AwaitStable());
+  Cool();
+  EXPECT_EQ(VaultsOnDisk("c").size(), balances.size());
+  EXPECT_TRUE(VaultsOnDisk("c") == VaultsOnDisk("a"));
+  cluster_->Kill("a");
+  for (const auto& [i, balance] : balances) EXPECT_EQ(cluster_->Await(At(i).Balance()), balance);
 }
 
 TEST_P(ColdTest, ANodeThatReturnsComparesOnlyWhatItHasMissed) {

@@ -195,6 +195,17 @@ rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
   return batch.DeleteRange(range.begin, range.end);
 }
 
+// Returns about how large the batch will be. A batch that grows is copied again and again.
+size_t BytesOfBatch(std::span<const RecordChange> changes) {
+  constexpr size_t kBytesPerChange = 16;
+  size_t bytes = kBytesPerChange * (changes.size() + 1);
+  for (const RecordChange& change : changes) {
+    if (const auto* put = std::get_if<PutRecord>(&change))
+      bytes += put->key.size() + put->value.size();
+  }
+  return bytes;
+}
+
 // The node's own write-ahead log has all that is not flushed yet.
 rocksdb::WriteOptions WithoutLog() {
   rocksdb::WriteOptions options;
@@ -254,7 +265,7 @@ absl::Status RecordFiles::Noted(absl::Status status) {
 
 absl::Status RecordFiles::Write(std::span<const RecordChange> changes) {
   if (changes.empty()) return absl::OkStatus();
-  rocksdb::WriteBatch batch;
+  rocksdb::WriteBatch batch(BytesOfBatch(changes));
   for (const RecordChange& change : changes) {
     if (const auto added = Add(batch, change); !added.ok()) return ToStatus(added, path_);
     has_erasures_ |= !std::holds_alternative<PutRecord>(change);
