@@ -170,14 +170,29 @@ kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
   return kj::mv(fetched.promise);
 }
 
-// Limits the memory of the rows that were read from the disk, and can be read again.
-void ActorParts::ForgetColdRows() {
+// Limits the memory of the rows that were read from the disk, and can be read again. Returns true
+// if they were over the limit.
+bool ActorParts::ForgetColdRows() {
   constexpr uint64_t kShareOfMemory = 64;  // For the cold rows of one actor.
   const MemoryBudget& budget = self.worker.memory().budget();
-  if (budget.limit_bytes() == 0) return;
+  if (budget.limit_bytes() == 0) return false;
   // The limit falls to a quarter with each memory level.
-  kept.Rows().ForgetCold(budget.limit_bytes() / kShareOfMemory >>
-                         2 * static_cast<int>(budget.level()));
+  const uint64_t bytes_max =
+      budget.limit_bytes() / kShareOfMemory >> 2 * static_cast<int>(budget.level());
+  if (!kept.Rows().ForgetCold(bytes_max)) return false;
+  self.shard.cold.LetColdRowsGo(self.id);
+  return true;
+}
+
+// The rows that a turn has just saved can be forgotten only when the store has them, and no later
+// turn may come to do that. The wait begins once this turn has asked for its batch.
+void ActorParts::ForgetColdRowsOnceSafe() {
+  auto safe = kj::evalLater([this] { return self.stopped ? ReadyNow() : kept.EarlierSafe(); });
+  self.tasks.add(safe.then(
+      [this] {
+        if (!self.stopped) ForgetColdRows();
+      },
+      [](kj::Exception&&) {}));  // The shard has moved.
 }
 
 void ActorParts::Require(Turn turn, std::string_view called) const {
@@ -379,7 +394,7 @@ void ActorParts::OnStop() {
 
 bool ActorParts::NoteSavedRows() {
   if (kept.rows == nullptr || !kept.rows->TakeNews()) return false;
-  ForgetColdRows();
+  if (ForgetColdRows()) ForgetColdRowsOnceSafe();
   UpdateAgenda();
   return true;
 }

@@ -149,7 +149,8 @@ class ActorParts final : public ActorAccess {
   template <typename Work>
   kj::Maybe<kj::Exception> RunHook(Work work);
   bool MayRunHooks() const;
-  void ForgetColdRows();
+  bool ForgetColdRows();
+  void ForgetColdRowsOnceSafe();
   WakeTime NextWakeOf(TableId table);
   bool UpdateAgenda();  // Returns true if the agenda has changed.
   void GiveUpTurn(TableId table);

@@ -229,8 +229,14 @@ bool ColdActors::LetGo(const ActorId& actor) {
   const StoredActor* stored = store_.Find(actor);
   if (stored == nullptr) return false;
   commits_.LetEvict(IdRange::Only(actor));
+  LetColdRowsGo(actor);
   for (const IdRange& range : index_.RangesOf(actor, stored->books)) commits_.LetEvict(range);
   return true;
+}
+
+void ColdActors::LetColdRowsGo(const ActorId& actor) {
+  if (!commits_.durable()) return;
+  commits_.LetEvict({IdRange::RowsBeforeCold(actor).end, IdRange::RowsAfterCold(actor).first});
 }
 
 void ColdActors::LetAllGo() {

@@ -81,6 +81,7 @@ class ColdActors {
 
   // Lets the entries of an actor leave the store at the next tick. Returns false if it has none.
   bool LetGo(const ActorId& actor);
+  void LetColdRowsGo(const ActorId& actor);  // Those that its activation has forgotten.
   void LetAllGo();
   // Returns true for an entry that must stay although it was let go.
   bool MustStay(ActorView entry) const { return IsInUse(OwnerOf(entry)) && !NeedsNoMemory(entry); }

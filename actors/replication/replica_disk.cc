@@ -157,7 +157,7 @@ void ReplicaDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read
       for (const ActorUpdate& image : read.images) {
         if (Shadows(image.actor)) continue;
         store.Fill(now, image);
-        released_.emplace_back(image.actor);
+        (IsColdRow(image.actor) ? fetched_ : released_).emplace_back(image.actor);
       }
       [[fallthrough]];
     case PendingRead::Of::kSnapshot:
@@ -243,11 +243,22 @@ void ReplicaDisk::Settle() {
 
 void ReplicaDisk::Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use) {
   Settle();
-  if (!IsLarge(store)) return released_.clear();
+  if (!IsLarge(store)) {
+    fetched_.clear();
+    return released_.clear();
+  }
   if (!std::exchange(swept_, true)) Release({}, store);
+  const auto may_go = [this](ActorView entry) { return !Shadows(entry) && !IsShardsOwn(entry); };
+  const auto is_shared = [&store](const ActorId& row) {
+    const StoredActor* stored = store.Find(row);
+    return stored != nullptr && stored->state.use_count() > 1;
+  };
+  for (const ActorId& row : std::exchange(fetched_, {})) {
+    if (may_go(row)) store.Evict(row);
+  }
   for (const ActorId& actor : std::exchange(released_, {})) {
-    if (Shadows(actor) || IsShardsOwn(actor)) continue;
-    if (IsColdRow(actor) || !in_use(actor)) store.Evict(actor);
+    if (!may_go(actor)) continue;
+    if ((IsColdRow(actor) && !is_shared(actor)) || !in_use(actor)) store.Evict(actor);
   }
 }
 

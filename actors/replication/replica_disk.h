@@ -115,7 +115,8 @@ class ReplicaDisk {
   // Notes that these entries may no longer be in use, so that the next Evict() looks at them.
   void Release(const IdRange& range, const ActorStore& store);
   // If the store is large, removes the released entries from it, unless they are shadowed or belong
-  // to the shard itself. Entries for which `in_use` returns true stay, unless they are cold rows.
+  // to the shard itself. Entries for which `in_use` returns true stay. But such a cold row stays
+  // only if it has been written, and somebody shares its bytes: the next change is then a patch.
   void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView entry)> in_use);
 
   // What the replica lacks because its files were damaged, or null if it is whole (P3.31).
@@ -178,6 +179,7 @@ class ReplicaDisk {
   std::deque<Imaged> imaged_;
   absl::flat_hash_map<ActorId, uint64_t, ActorView::Hash, ActorView::Equal> unsettled_;
   std::vector<ActorId> released_;  // The candidates for the next Evict().
+  std::vector<ActorId> fetched_;   // Likewise, the cold rows that a read has added to the store.
   bool swept_ = false;  // All entries were released once, when the store had become large.
 };
 

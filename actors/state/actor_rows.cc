@@ -51,14 +51,19 @@ Row ActorRows::Keep(uint64_t id) {
 
 // A row that only known_ holds is on the disk, because the store or saved_ holds each row that the
 // disk lacks. The old value of an unsaved row stays, because a savepoint may need it.
-void ActorRows::ForgetCold(size_t bytes_max) {
+bool ActorRows::ForgetCold(size_t bytes_max) {
   constexpr size_t kBytesPerLook = 64;  // So that the search takes a constant time for each row.
-  if (cold_bytes_ <= std::max(bytes_max, kBytesPerLook * known_.size())) return;
+  if (cold_bytes_ <= std::max(bytes_max, kBytesPerLook * known_.size())) return false;
   cold_bytes_ = 0;
   absl::erase_if(known_, [this](const auto& entry) {
     const auto& [id, known] = entry;
-    return IsColdRow(id) && known.row.use_count() == 1 && !unsaved_.list().contains(id);
+    if (!IsColdRow(id) || unsaved_.list().contains(id)) return false;
+    const auto holders = known.row.use_count();
+    if (holders == 1 || (holders == 2 && stored_(id) == known.row)) return true;
+    if (saved_.list().contains(id)) cold_bytes_ += SizeOfRow(known.row);
+    return false;
   });
+  return true;
 }
 
 void ActorRows::Set(uint64_t id, Row row, Trust trust) {

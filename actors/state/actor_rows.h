@@ -49,9 +49,9 @@ class ActorRows {
   // Remembers a row that the store has just read from the disk, and may evict again. Returns the
   // row, or null if it does not exist.
   Row Keep(uint64_t id);
-  // Forgets the cold rows that nobody else holds, if more than `bytes_max` of them have come since
-  // the last time.
-  void ForgetCold(size_t bytes_max);
+  // Forgets the cold rows that nobody but the store holds, if more than `bytes_max` of them have
+  // come since the last time. Returns true in that case. Rows that wait for a batch count again.
+  bool ForgetCold(size_t bytes_max);
 
   void Save();
   void Undo();

@@ -87,6 +87,18 @@ class DiskMapTest : public ClusterFixture {
   }
   Depot::Ref Ref() { return client_->Get<Depot>(id_.key); }
   uint64_t Change(DepotActor::Step work) { return cluster_->Await(Ref().Change(Step(work))); }
+  void Deactivate() {
+    Change([](DepotActor& depot) -> Task<uint64_t> {
+      depot.context().Deactivate();
+      co_return 0;
+    });
+    Cool();
+  }
+  size_t BytesInStore(const std::string& node) {
+    size_t bytes = 0;
+    cluster_->node(node).ForEachReplica([&](auto& replica) { bytes += replica.store().bytes(); });
+    return bytes;
+  }
   // Returns a step that rummages in `changed`, which is model_ whenever the step begins.
   uint32_t RummageIn(Model& changed, uint64_t seed) {
     return Step([this, &changed, seed](DepotActor& depot) {
@@ -121,11 +133,8 @@ class DiskMapTest : public ClusterFixture {
 };
 
 TEST_P(DiskMapTest, KeepsOnlyItsIndexAndTheLastLeavesInMemory) {
-  for (const auto& node : cluster_->names()) {
-    size_t bytes = 0;
-    cluster_->node(node).ForEachReplica([&](auto& replica) { bytes += replica.store().bytes(); });
-    EXPECT_LT(bytes, kKeys * kValueBytes / 20) << node;
-  }
+  for (const auto& node : cluster_->names())
+    EXPECT_LT(BytesInStore(node), kKeys * kValueBytes / 20) << node;
   cluster_->Kill(cluster_->PrimaryOf(id_));
   cluster_->Run(absl::Seconds(2));
   EXPECT_LT(ReadsFor(1000), 10u);
@@ -133,6 +142,45 @@ TEST_P(DiskMapTest, KeepsOnlyItsIndexAndTheLastLeavesInMemory) {
   EXPECT_EQ(ReadsFor(500), 0u);
   for (int64_t key = 600; key < kKeys; key += 20) ReadsFor(key);
   EXPECT_EQ(ReadsFor(500), 1u);
+}
+
+TEST_P(DiskMapTest, SendsALeafWholeOnlyForItsFirstChangeSinceItWasFetched) {
+  // A follower reads a leaf only to apply a patch.
+  const auto reads_of_followers = [this](char letter) {
+    const auto scanned = [this] {
+      size_t records = 0;
+      for (const auto& node : cluster_->names())
+        records += node == cluster_->PrimaryOf(id_) ? 0 : RecordsOf(node).scanned();
+      return records;
+    };
+    const size_t before = scanned();
+    Change([this, letter](DepotActor& depot) -> Task<uint64_t> {
+      model_[700][0] = letter;
+      co_await depot.cellar.Put(700, model_[700]);
+      co_return 0;
+    });
+    Cool();
+    return scanned() - before;
+  };
+  Deactivate();
+  EXPECT_EQ(reads_of_followers('a'), 0u);
+  EXPECT_EQ(reads_of_followers('b'), 2u);
+  Deactivate();
+  EXPECT_LT(BytesInStore(cluster_->PrimaryOf(id_)), 2 * kValueBytes) << "the leaf is gone, too";
+  cluster_->Kill(cluster_->PrimaryOf(id_));
+  EXPECT_TRUE(Contents() == model_);
+}
+
+TEST_P(DiskMapTest, KeepsOnlyTheLastOfTheLeavesThatItHasWritten) {
+  for (int64_t key = 0; key < kKeys; key += 20) {
+    Change([key](DepotActor& depot) -> Task<uint64_t> {
+      co_await depot.cellar.Put(key, "new");
+      co_return 0;
+    });
+    if (key % 200 == 0) Cool();
+  }
+  Cool();
+  EXPECT_LT(BytesInStore(cluster_->PrimaryOf(id_)), kKeys * kValueBytes / 20);
 }
 
 TEST_P(DiskMapTest, ListsEntriesAcrossLeaves) {
@@ -173,11 +221,7 @@ TEST_P(DiskMapTest, KeepsWhatWasAnsweredThroughKills) {
 
 TEST_P(DiskMapTest, FollowsTheOutcomeOfATransactionThroughAFailover) {
   for (const bool commits : {false, true}) {
-    Change([](DepotActor& depot) -> Task<uint64_t> {
-      depot.context().Deactivate();  // The transaction must fetch its leaves.
-      co_return 0;
-    });
-    Cool();
+    Deactivate();  // The transaction must fetch its leaves.
     Model changed;
     bool done = false;
     const uint32_t step = Step([&](DepotActor& depot) -> Task<uint64_t> {
