@@ -49,6 +49,8 @@ struct TransactedCall {
   interface @5 :UInt64;
   method @6 :UInt16;
   params @7 :Data;       # The parameters, as a whole Cap'n Proto message.
+  isFirstCall @8 :Bool;  # The run has no lock yet, so this call may wait whatever its age. A node of
+                         # 1.0.0-rc.1 ignores this.
 }
 
 struct TransactedAnswer {

@@ -11,7 +11,7 @@ LockVerdict Judge(const ActorLock* lock, const TransactionStamp& call) {
   }
   if (call.grant) return LockVerdict::kGone;
   const bool older = std::pair(call.age, call.id) < std::pair(lock->age, lock->id);
-  return older ? LockVerdict::kWaits : LockVerdict::kConflict;
+  return older || call.is_first_call ? LockVerdict::kWaits : LockVerdict::kConflict;
 }
 
 }  // namespace troupe

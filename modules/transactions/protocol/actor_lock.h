@@ -41,6 +41,7 @@ struct TransactionStamp {
   ActorId first;       // The actor that the transaction called first. It decides about the commit.
   Grant grant;         // The lock that the transaction already has on the callee, if any.
   uint64_t owner = 0;  // OwnerOfRun(). Never sent.
+  bool is_first_call = false;  // The run has no lock yet, and makes no other call meanwhile.
 };
 
 struct TransactionClaim : Claim {
@@ -59,7 +60,7 @@ using ActorLock = TransactionStamp;
 enum class LockVerdict : uint8_t {
   kTakes,     // The call runs, and its transaction takes the lock.
   kRuns,      // The call runs: its transaction has the lock.
-  kWaits,     // The call waits: its transaction is older than the transaction that has the lock.
+  kWaits,     // The call waits: its transaction is older than the holder, or has no lock yet.
   kConflict,  // The call is refused: its transaction is younger, and waiting might cause a
               // deadlock.
   kGone,      // The call is refused: the lock that it relies on has ended.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/framework_methods.h"
@@ -26,6 +27,8 @@ namespace {
 // A lock has at least so long on a new primary, whose clock may differ.
 constexpr absl::Duration kLeftAfterFailover = absl::Seconds(2);
 constexpr size_t kWaitingOfOwnerMax = 256;  // Calls of one client. A quarter of the mailbox.
+// Half as many as a shard hands over of one caller's letters. The holder's may be behind them.
+constexpr size_t kWaitingLettersMax = 128;
 // A question is only lost with the state of the asked shard.
 constexpr Backoff kAskLimit{absl::Seconds(5), absl::Minutes(1)};
 
@@ -69,7 +72,8 @@ class TransactionLock final : public Holder {
     return now >= until_ || (now >= gives_way_at_ && !asking() && OthersWait());
   }
   size_t CountWaiting(uint64_t owner) const;
-  LockVerdict VerdictOn(const Claim& claim) const;
+  LockVerdict JudgeByAge(const CallHeader& call) const;
+  LockVerdict VerdictOn(const CallHeader& call) const;
   std::optional<kj::Exception> WhyNotItsFirst(const CallHeader& call) const;
   bool AnswersWithinTurn(kj::Own<InboundCall>& call);
   bool RefusesCommit(kj::Own<InboundCall>& call);
@@ -77,12 +81,15 @@ class TransactionLock final : public Holder {
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
   void Release(const InboundCall& call, const LockName& name);
+  // Answers the waiting calls that match with `gone`.
+  void SendAway(absl::FunctionRef<bool(const TransactionStamp&)> matches, const std::string& why);
   void Hear(const ActorCall& letter, uint16_t method, const LockName& name);
   void CheckLock() const;
   void CheckEndOfLock() const;
   void LetOthersPass();
   void Keep();
   void RollBack(std::string_view why);
+  void EndOverdue(std::string_view why);
   void AskFirst();
 
   ActorParts& actor_;
@@ -149,11 +156,18 @@ size_t TransactionLock::CountWaiting(uint64_t owner) const {
   return count;
 }
 
+LockVerdict TransactionLock::JudgeByAge(const CallHeader& call) const {
+  auto stamp = StampOf(*call.claim);
+  if (IsLetter(call.id) && mailbox_.size() >= kWaitingLettersMax) stamp.is_first_call = false;
+  return Judge(lock_.get(), stamp);
+}
+
 // Wait-die, and the bounds that keep a client from abusing it.
-LockVerdict TransactionLock::VerdictOn(const Claim& claim) const {
+LockVerdict TransactionLock::VerdictOn(const CallHeader& call) const {
   using enum LockVerdict;
-  auto stamp = StampOf(claim);
-  LockVerdict verdict = Judge(lock_.get(), stamp);
+  const Claim& claim = *call.claim;
+  const TransactionStamp& stamp = StampOf(claim);
+  LockVerdict verdict = JudgeByAge(call);
   const absl::Time now = self_.Now();
   if (now >= LatestEndOf(claim) || (verdict == kRuns && (asking() || IsDue(now)))) return kGone;
   // The holder's age may be a lie. Its lock gives way, which also ends a deadlock.
@@ -185,7 +199,7 @@ bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
     call->Finish(*std::move(why));
     return true;
   }
-  const auto verdict = VerdictOn(*call->header().claim);
+  const auto verdict = VerdictOn(call->header());
   TransactedAnswer answer;
   if (verdict == LockVerdict::kConflict) {
     answer.body =
@@ -225,8 +239,7 @@ void TransactionLock::OnTurn(const Claim& claim) {
   // transactions instead of letting them wait. One of them may hold the lock of another actor that
   // this transaction needs later.
   auto waiting = mailbox_.TakeCalls([this](const InboundCall& call) {
-    return call.header().claim != nullptr &&
-           Judge(lock_.get(), StampOf(*call.header().claim)) == LockVerdict::kConflict;
+    return call.header().claim != nullptr && JudgeByAge(call.header()) == LockVerdict::kConflict;
   });
   for (auto& call : waiting) {
     if (!Refuses(call)) mailbox_.Put(kj::mv(call));
@@ -319,27 +332,30 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
     }
   }
   if (!mailbox_.HasClaim(name.id)) return;
-  auto waiting = mailbox_.TakeCalls([&name](const InboundCall& call) {
-    return call.header().claim != nullptr && call.header().claim->id == name.id;
+  SendAway([&name](const TransactionStamp& call) { return call.id == name.id; },
+           absl::StrCat("it was given up at ", self_.Name()));
+}
+
+void TransactionLock::SendAway(absl::FunctionRef<bool(const TransactionStamp&)> matches,
+                               const std::string& why) {
+  auto waiting = mailbox_.TakeCalls([matches](const InboundCall& call) {
+    return call.header().claim != nullptr && matches(StampOf(*call.header().claim));
   });
-  for (auto& call : waiting) {
-    TransactedAnswer gone{
-        TransactedAnswer::Gone{absl::StrCat("it was given up at ", self_.Name())}};
-    calls_.Answer(kj::mv(call), Encode(gone));
-  }
+  for (auto& call : waiting)
+    calls_.Answer(kj::mv(call), Encode(TransactedAnswer{TransactedAnswer::Gone{why}}));
 }
 
 // Takes a letter of another participant. All of them are urgent, so they stay in their order.
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
   const bool same = locked() && lock_->id == name.id;
   if (method == kAskMethod && !letter.returned) {
-    if (same && decides() && !Mutated(kOverTooSoon)) RollBack("another lock was overdue");
+    if (same && decides() && !Mutated(kOverTooSoon)) EndOverdue("another lock was overdue");
     return kept_.TellPart(letter.caller, kOverMethod, Encode(name));
   }
   if (!same || letter.caller != lock_->first || name.grant != lock_->grant) return;
   if (method == kFinishMethod) return Keep();
   // An actor that cannot even be asked has neither a lock nor a commit to tell.
-  RollBack("its first participant says that it was aborted");
+  EndOverdue("its first participant says that it was aborted");
 }
 
 // Takes a letter about a run that has no lock here. The running turn cannot change the answer, and
@@ -415,6 +431,15 @@ void TransactionLock::RollBack(std::string_view why) {
   actor_.RollBack();
 }
 
+// The client may have died, and then each of its waiting runs would keep the lock just as long.
+void TransactionLock::EndOverdue(std::string_view why) {
+  if (const uint64_t owner = lock_->owner; owner != 0) {
+    SendAway([owner](const auto& call) { return call.owner == owner && call.is_first_call; },
+             absl::StrCat("it waits for ", self_.Name(), WhoHolds()));
+  }
+  RollBack(why);
+}
+
 absl::Time TransactionLock::NextLook() const {
   return self_.Now() < gives_way_at_ ? std::min(until_, gives_way_at_) : until_;
 }
@@ -424,7 +449,7 @@ absl::Time TransactionLock::NextLook() const {
 void TransactionLock::Look(absl::Time now) {
   if (!locked() || kept_.open() || !IsDue(now)) return;
   if (decides() || Mutated(kLockEndsByItself)) {
-    RollBack("its lock was overdue");
+    EndOverdue("its lock was overdue");
     return self_.turns.RunReady();
   }
   AskFirst();

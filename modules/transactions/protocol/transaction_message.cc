@@ -50,6 +50,7 @@ Payload Encode(const TransactedCall& from) {
   out.setLimitMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(from.stamp.limit)));
   EncodeActor(from.stamp.first, out.initFirst());
   SetGrant(from.stamp.grant, out.initGrant());
+  out.setIsFirstCall(from.stamp.is_first_call);
   out.setInterface(from.interface_id);
   out.setMethod(from.method_id);
   out.setParams(from.params.words().asBytes());
@@ -64,6 +65,7 @@ TransactedCall DecodeTransactedCall(const Payload& payload) {
   out.stamp = {ReadId(in.getId()), in.getAge(),
                std::clamp<absl::Duration>(limit, absl::Milliseconds(1), kLockLimitMax),
                DecodeActor(in.getFirst()), GetGrant(in.getGrant())};
+  out.stamp.is_first_call = in.getIsFirstCall();
   KJ_REQUIRE(!out.stamp.id.IsZero(), "a transaction has no id");
   out.interface_id = in.getInterface();
   KJ_REQUIRE(out.interface_id != kActivationInterface,

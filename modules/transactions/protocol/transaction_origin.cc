@@ -93,6 +93,7 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   const bool first = !first_.has_value();
   if (first) first_ = target;
   TransactedCall call{{id_, age_, limit_, *first_, {}}, interface_id, method_id, std::move(params)};
+  call.stamp.is_first_call = first;
   const absl::Time now = scope_->host()->clock().Now();
   const absl::Time deadline =
       options.deadline ? std::min(deadline_, now + *options.deadline) : deadline_;

@@ -42,5 +42,12 @@ TEST(ActorLock, IsWaitedForByTheOlderAlone) {
   EXPECT_EQ(Judge(&lock, Call(4, 9, {3, 2})), LockVerdict::kGone);
 }
 
+TEST(ActorLock, IsWaitedForByAYoungerRunThatHasNoLock) {
+  const ActorLock lock = HeldBy(5, 4);
+  TransactionStamp call = Call(6, 1);
+  call.is_first_call = true;
+  EXPECT_EQ(Judge(&lock, call), LockVerdict::kWaits);
+}
+
 }  // namespace
 }  // namespace troupe

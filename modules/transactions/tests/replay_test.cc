@@ -210,6 +210,18 @@ TEST_P(TransactionReplayTest, TransactionsThatGiveWayToEachOtherReplayWithTheSam
   }
 }
 
+TEST_P(TransactionReplayTest, TheWaitingTransactionsOfAMethodDoNotHoldUpTheOneWithTheLock) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    std::vector<Task<void>> tasks;
+    for (int i = 0; i < 300; ++i) tasks.push_back(Transact(context, Moving("hot", "hot", 0)));
+    for (auto& task : tasks) co_await task;
+  });
+  const absl::Time began = cluster_->world().Now();
+  ASSERT_TRUE(Succeeds());
+  EXPECT_LT(cluster_->world().Now() - began, TransactOptions().limit);
+  EXPECT_EQ(Look("hot").deposits, 300u);
+}
+
 TEST_P(TransactionReplayTest, AnOperatorCanAcceptATransactionWhoseArgumentsDiffer) {
   int64_t executions = 0;
   StartAndTell([&executions](ActorContext& context) -> Task<void> {

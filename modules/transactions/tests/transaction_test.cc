@@ -281,6 +281,20 @@ TEST_P(TransactionTest, ManyOverFewAllComeAbout) {
   EXPECT_EQ(Balance("p1"), kMoney);
 }
 
+TEST_P(TransactionTest, ThatHasNoLockYetWaitsInsteadOfRunningAgain) {
+  Start({"a", "b", "c"});
+  int runs = 0;
+  const auto body = [&runs](Transaction& tx) -> Task<void> {
+    ++runs;
+    co_await tx.Get<Purse>("hot").Deposit(1);
+  };
+  std::vector<Task<void>> all;
+  for (int i = 0; i < 24; ++i) all.push_back(Transact(*client_, body));
+  for (auto& one : all) Wait(kj::mv(one));
+  EXPECT_EQ(runs, 24);
+  EXPECT_EQ(Balance("hot"), 24);
+}
+
 TEST_P(TransactionTest, WhoDoesNotGetWhatAnotherHoldsIsToldByWhom) {
   Start({"a", "b", "c"});
   Fund();
@@ -293,16 +307,16 @@ TEST_P(TransactionTest, WhoDoesNotGetWhatAnotherHoldsIsToldByWhom) {
                     .AsPromise()
                     .eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Milliseconds(500));
-  // In a lock conflict, the age of the transactions decides which one gives way. Both are in their
-  // first attempt and count as equally old, so their random ids decide. The second transaction is
+  // The second transaction has locked p1 when it meets the lock, so the ages decide. Both are in
+  // their first attempt and count as equally old, so their random ids decide. The second one is
   // either restarted again and again, or waits until its deadline. The test accepts both errors.
   EXPECT_THAT(
-      ErrorOfTransact(Moving("p0", "p1", 1), {.deadline = absl::Seconds(2)}),
+      ErrorOfTransact(Moving("p1", "p0", 1), {.deadline = absl::Seconds(2)}),
       AllOf(
           HasSubstr(" has held it for "),
           AnyOf(AllOf(HasSubstr("the transaction was not committed within "), HasSubstr(" runs: "),
                       HasSubstr("it waits for Purse/p0; transaction ")),
-                HasSubstr("Purse.withdraw on Purse/p0 did not get its turn before its deadline"))));
+                HasSubstr("Purse.deposit on Purse/p0 did not get its turn before its deadline"))));
   EXPECT_THAT(
       ErrorOf(At("p0").WithDeadline(absl::Seconds(1)).Deposit(1).AsPromise().ignoreResult()),
       AllOf(HasSubstr("did not get its turn before its deadline"), HasSubstr(" has held it for ")));
