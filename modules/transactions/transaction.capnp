@@ -16,10 +16,12 @@ struct LockNote {
   # What a locked actor keeps in its savepoint, beside the id of the transaction and the turn.
   age @0 :Int64;
   limitMs @1 :UInt32;
-  first @2 :Call.ActorName;  # The actor that the transaction called first.
+  decider @2 :Call.ActorName;
   lineage @3 :UInt64;
   owner @4 :UInt64;   # See protocol/run_checks.h.
   takenMs @5 :Int64;  # By the wall clock, since 1970.
+  callerShard @6 :UInt32;
+  callerEpoch @7 :UInt64;
 }
 
 struct Grant {
@@ -42,15 +44,17 @@ struct TransactedCall {
                          # counts as older. If an actor is locked, an older transaction waits for
                          # the lock, and a younger one is refused.
   limitMs @2 :UInt32;    # How long the transaction may lock an actor. At most 45,000.
-  first @3 :Call.ActorName;  # The actor that the transaction called first. This actor decides about
-                             # the commit.
+  decider @3 :Call.ActorName;  # The actor that decides about the commit: either the one whose method
+                               # has begun the transaction, or the one that it has called first.
   grant @4 :Grant;       # Identifies the lock that the transaction already has on the receiver, if
                          # any. If this lock has ended, the receiver answers `gone`.
   interface @5 :UInt64;
   method @6 :UInt16;
   params @7 :Data;       # The parameters, as a whole Cap'n Proto message.
   isFirstCall @8 :Bool;  # The run has no lock yet, so this call may wait whatever its age. A node of
-                         # 1.0.0-rc.1 ignores this.
+                         # 1.0.0-rc.1 ignores this, and the next two fields.
+  callerShard @9 :UInt32;   # Where the method runs that has begun the transaction. Once that shard
+  callerEpoch @10 :UInt64;  # has a later epoch, the run has ended. The epoch is 0 for a client.
 }
 
 struct TransactedAnswer {
@@ -80,13 +84,13 @@ struct Participant {
 }
 
 struct CommitRequest {
-  # Once all calls of the transaction are answered, it is sent to the
-  # first participant, which decides about the commit. If this participant still has the transaction
-  # lock with this id and grant, the transaction is committed. A single change of the participant
-  # then makes its tentative state final, and tells each other participant Finish.
+  # Once all calls of the transaction are answered, it is sent to the decider. The transaction is
+  # committed if the decider still has the lock with this id and grant, or has begun the run itself
+  # and has not given it up. A single change of the decider then makes its tentative state final, if
+  # it has any, and tells each other participant Finish.
   id @0 :Wire.Id128;
   grant @1 :Grant;
-  others @2 :List(Participant);  # All participants except the first one. At most 63.
+  others @2 :List(Participant);  # All participants except the decider. At most 64.
 }
 
 struct CommitReply {
@@ -99,13 +103,11 @@ struct LockName {
   # A LockName names a transaction lock. The parameters of the following methods are a LockName:
   #
   # Release is sent by the client or actor that began the transaction: this run is given
-  # up, and its changes must be undone. The grant is not set. Only sent if no CommitRequest was
-  # sent. No results.
+  # up, and its changes must be undone. The grant is not set. No results.
   #
-  # Finish is a Tell() call of the first participant: the transaction is committed. No
-  # results.
+  # Finish is a Tell() call of the decider: the transaction is committed. No results.
   #
-  # Ask is told to the first participant by another one, whose lock is overdue. If the run is
+  # Ask is told to the decider by a participant whose lock is overdue. If the run is
   # undecided, the receiver gives it up. It always tells Over back.
   #
   # Over: if the run were committed, Finish would have come first. So the lock is undone.

@@ -7,10 +7,10 @@
 //   co_await moved;
 //
 // The body may run several times: if another transaction has locked an actor that the body needs,
-// the body starts again. So the body must set its results again in each run, and cannot change
-// anything but through `tx`: other calls that may change an actor, Tell() and Fetch() fail. If the
-// body throws, or a call has failed that it has not awaited, no actor is changed, and Transact()
-// rejects with that error. Otherwise, Transact() resolves to the result of the body.
+// or if a node dies, the body starts again. So the body must set its results again in each run, and
+// cannot change anything but through `tx`: other calls that may change an actor, Tell() and Fetch()
+// fail. If the body throws, or a call has failed that it has not awaited, no actor is changed, and
+// Transact() rejects with that error. Otherwise, Transact() resolves to the result of the body.
 //
 // The transaction locks each actor that it calls, from the first call until the end of the
 // transaction. All other calls to a locked actor wait, also calls that only read. See
@@ -48,7 +48,7 @@ inline constexpr size_t kTransactionCallsMax = 256;  // Calls per run of the bod
 
 struct TransactOptions {
   // How long one run of the body may keep actors locked, at most 45 s. After that, the changes of
-  // the run are undone, and the body starts again. If the client or node that began the transaction
+  // the run are undone, and the body starts again. If a client that began the transaction
   // dies, the actors also stay locked for up to this time. If the nodes have permissions, a client
   // loses its locks after about 2 s while others wait for them.
   absl::Duration limit = absl::Seconds(10);
@@ -81,7 +81,8 @@ class Transaction {
 };
 
 using TransactionBody = kj::Function<kj::Promise<void>(Transaction&)>;
-kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, TransactionBody body,
+// `actor` is the one whose method has begun `scope`, or null for a client.
+kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, ActorAccess* actor, TransactionBody body,
                                  TransactOptions options);
 
 namespace internal {
@@ -93,11 +94,11 @@ struct ResultOf<Task<T>> {
 };
 
 template <typename Body>
-auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
+auto Transact(kj::Own<CallScope> scope, ActorAccess* actor, Body body, TransactOptions options) {
   using T = typename internal::ResultOf<std::invoke_result_t<Body&, Transaction&>>::Type;
   if constexpr (std::is_void_v<T>) {
     return Task<void>(RunTransaction(
-        kj::mv(scope),
+        kj::mv(scope), actor,
         [body = std::move(body)](Transaction& tx) mutable { return body(tx).AsPromise(); },
         options));
   } else {
@@ -106,7 +107,7 @@ auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
       result->reset();
       return body(tx).AsPromise().then([result](T&& value) { result->emplace(kj::mv(value)); });
     };
-    auto done = RunTransaction(kj::mv(scope), std::move(run), options);
+    auto done = RunTransaction(kj::mv(scope), actor, std::move(run), options);
     return Task<T>(done.then([result]() -> T { return kj::mv(**result); }));
   }
 }
@@ -118,14 +119,16 @@ auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
 // is not known whether the transaction was committed, the error message says so.
 template <typename Body>
 auto Transact(Client& client, Body body, TransactOptions options = {}) {
-  return internal::Transact(ClientAccess(client).BeginScope("transactions"), std::move(body),
-                            options);
+  return internal::Transact(ClientAccess(client).BeginScope("transactions"), nullptr,
+                            std::move(body), options);
 }
 // Likewise in a mutating method of an actor. `body` cannot call this actor itself, and the changes
 // of this actor's own turn are not part of the transaction.
 template <typename Body>
 auto Transact(ActorContext& context, Body body, TransactOptions options = {}) {
-  return internal::Transact(ModuleContext::Of(context).BeginScope("Transact()"), std::move(body),
+  ModuleContext& of_module = ModuleContext::Of(context);
+  auto scope = of_module.BeginScope("Transact()");
+  return internal::Transact(kj::mv(scope), &of_module.Access("Transact()"), std::move(body),
                             options);
 }
 

@@ -193,6 +193,8 @@ inline std::vector<BrokenRule> AllMutations() {
        "TransactionWithoutTest.AnAnswerBeforeTheDecisionIsFoundOut"},
       {&kLockEndsByItself, FoundBy::kTrial,
        "TransactionWithoutTest.ALockThatEndsByItselfIsFoundOut"},
+      {&kRunOutlivesExecution, FoundBy::kModel,
+       "TransactionWithoutTest.ARunThatOutlivesItsExecutionIsFoundOut"},
       {&kRingUndecided, FoundBy::kModel, "HostileWithoutTest.ARingIsFoundOut"},
       {&kParticipantsBelieved, FoundBy::kModel,
        "HostileWithoutTest.AnUnhostedParticipantIsFoundOut"},

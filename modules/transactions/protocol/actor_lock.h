@@ -33,15 +33,25 @@ struct Grant {
   friend bool operator==(const Grant&, const Grant&) = default;
 };
 
+// No lock has this grant, so a call that names it never runs.
+inline constexpr Grant kEndedGrant{0, UINT64_MAX};
+
+// Says where a method executes. The execution ends with that epoch at the latest.
+struct ShardEpoch {
+  ShardId shard = 0;
+  Epoch epoch = 0;  // 0: the caller is a client.
+};
+
 // Data about the transaction that each of its calls carries.
 struct TransactionStamp {
   Id128 id;         // Id of this run of the transaction.
   int64_t age = 0;  // Of two transactions, the one with the lower number is older.
   absl::Duration limit;
-  ActorId first;       // The actor that the transaction called first. It decides about the commit.
+  ActorId decider;     // The calling actor, or the actor that the transaction has called first.
   Grant grant;         // The lock that the transaction already has on the callee, if any.
   uint64_t owner = 0;  // OwnerOfRun(). Never sent.
   bool is_first_call = false;  // The run has no lock yet, and makes no other call meanwhile.
+  ShardEpoch caller = {};
 };
 
 struct TransactionClaim : Claim {

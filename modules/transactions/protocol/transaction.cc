@@ -24,27 +24,21 @@ constexpr char kNotKnown[] = "it is not known whether the transaction was commit
 
 class TransactionRun {
  public:
-  TransactionRun(kj::Own<CallScope> scope, TransactionBody body, TransactOptions options)
-      : scope_(kj::mv(scope)), body_(kj::mv(body)), options_(options) {}
+  TransactionRun(kj::Own<CallScope> scope, ActorParts* actor, TransactionBody body,
+                 TransactOptions options)
+      : scope_(kj::mv(scope)), actor_(actor), body_(kj::mv(body)), options_(options) {}
   ~TransactionRun() noexcept {
-    // If a client drops a running transaction, ask the participants to release their locks. If an
-    // actor drops one, keep the locks: the method that began the transaction may run again on
-    // another node, and then still needs them.
-    const bool by_client = scope_->self().type == 0;
-    if (stage_ != Stage::kOver) {
-      caller_.Add(Failed("a transaction was dropped before its end: await the task of Transact()"));
-    }
-    if (stage_ != Stage::kRunning || !by_client) return;
-    if (origin_.get() == nullptr || scope_->host() == nullptr) return;
-    // Send the requests, but do not wait for the answers.
-    (void)kj::runCatchingExceptions([this] { (void)origin_->Release(); });
+    if (stage_ == Stage::kOver) return;
+    caller_.Add(Failed("a transaction was dropped before its end: await the task of Transact()"));
+    if (stage_ == Stage::kPausing) return;
+    (void)kj::runCatchingExceptions([this] { origin_->Abandon(); });
   }
   KJ_DISALLOW_COPY(TransactionRun);
 
   Task<void> Run();
 
  private:
-  enum class Stage : uint8_t { kRunning, kDeciding, kPausing, kOver };
+  enum class Stage : uint8_t { kRunning, kPausing, kOver };
   enum Next : uint64_t { kRunAgain, kGiveUp };
 
   Id128 IdOf(uint64_t run, uint16_t method = kTransactedMethod) const {
@@ -62,6 +56,7 @@ class TransactionRun {
   kj::Exception WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception> failure);
 
   kj::Own<CallScope> scope_;
+  ActorParts* const actor_;  // See TransactionOrigin.
   TransactionBody body_;
   TransactOptions options_;
   const TaskGroup caller_ = TaskGroup::Current();
@@ -86,8 +81,9 @@ absl::Time TransactionRun::Deadline() const {
 void TransactionRun::Begin(uint64_t run) {
   const absl::Time now = host().clock().Now();
   age_ = -absl::ToInt64Nanoseconds(now - began_);
-  origin_ = kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), IdOf(run), age_, options_.limit,
-                                              std::min(Deadline(), now + kDeadlineMax));
+  origin_ =
+      kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), actor_, IdOf(run), age_,
+                                        options_.limit, std::min(Deadline(), now + kDeadlineMax));
   transaction_ = std::make_unique<Transaction>(kj::addRef(*origin_));
   stage_ = Stage::kRunning;
 }
@@ -111,7 +107,9 @@ kj::Exception TransactionRun::WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception>
 }
 
 // Two choices end each run: whether it asks for a commit, and what comes next. Those of an earlier
-// execution of the method hold, even if the body goes another way now.
+// execution of the method hold, even if the body goes another way now. A run of an earlier
+// execution that has not asked for a commit never does, because it may have made calls that are not
+// recorded.
 Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
   for (uint64_t run = 0;; ++run) {
@@ -141,19 +139,17 @@ Task<void> TransactionRun::Run() {
       co_return;
     }
     const bool may_commit = succeeded && origin_->EndsAsBefore();
-    const bool commits =
-        scope_->RecallOrNote(IdOf(run, kCommitMethod), may_commit).value_or(may_commit);
-    if (commits && may_commit) {
-      stage_ = Stage::kDeciding;
+    const bool asks = may_commit && !origin_->is_replayed();
+    const bool commits = scope_->RecallOrNote(IdOf(run, kCommitMethod), asks).value_or(asks);
+    if (commits && !may_commit) {  // The replay lacks a recorded effect, and so it is paused.
+      stage_ = Stage::kOver;
+      co_await Fail(Failed(absl::StrCat(kNotKnown, "its body has gone another way in a replay")));
+    }
+    if (commits) {
       auto commit = origin_->Commit();
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
-        // A commit that is not repeated after a loss (C23) has left all locks in place.
-        if (ErrorCodeOf(reply.error()) == ErrorCode::kStateLost &&
-            reply.error().getType() == kj::Exception::Type::FAILED) {
-          auto released = origin_->Release();
-          co_await released;
-        }
+        origin_->Abandon();  // A commit that has not run, as by C23, has left all locks in place.
         stage_ = Stage::kOver;
         co_await Fail(WithPrefix(kNotKnown, reply.error()));
       }
@@ -171,9 +167,6 @@ Task<void> TransactionRun::Run() {
     auto released = origin_->Release();
     co_await released;
     stage_ = Stage::kOver;
-    if (commits && !may_commit) {  // The replay lacks a recorded effect, and so it is paused.
-      co_await Fail(Failed(absl::StrCat(kNotKnown, "its body has gone another way in a replay")));
-    }
     const auto pause = Pause(run);
     const bool was_refused = IsPassing(origin_->unknown()) && IsPassing(failure);
     const bool is_own_failure = failure != nullptr && !was_refused;
@@ -206,11 +199,12 @@ kj::Maybe<kj::Exception> Check(const TransactOptions& options) {
 
 }  // namespace
 
-kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, TransactionBody body,
+kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, ActorAccess* actor, TransactionBody body,
                                  TransactOptions options) {
   if (auto refusal = Check(options); refusal != nullptr)
     return RejectedCall(kj::mv(KJ_ASSERT_NONNULL(refusal))).ignoreResult();
-  auto run = kj::heap<TransactionRun>(kj::mv(scope), kj::mv(body), options);
+  auto run = kj::heap<TransactionRun>(kj::mv(scope), dynamic_cast<ActorParts*>(actor), kj::mv(body),
+                                      options);
   auto task = run->Run().AsPromise();
   return task.attach(kj::mv(run));
 }

@@ -2,19 +2,20 @@
 // the actor, which takes a savepoint. When the transaction is committed, the lock ends and the
 // changes of its calls are kept. When it is aborted, they are undone (docs/protocol.md P6.15).
 //
-// The outcome of a transaction arrives as a call, which runs between turns.
+// The outcome of a transaction arrives as a call, which runs between turns. If the actor is the
+// decider of a transaction, this part also takes its commit, and the questions of the participants.
 #include <algorithm>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/shard/call_rights.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/invariant.h"
+#include "troupe/transactions/protocol/calling_actor.h"
 #include "troupe/transactions/protocol/lock_allowance.h"
 #include "troupe/transactions/protocol/run_checks.h"
 #include "troupe/transactions/protocol/transaction_message.h"
@@ -29,6 +30,8 @@ constexpr absl::Duration kLeftAfterFailover = absl::Seconds(2);
 constexpr size_t kWaitingOfOwnerMax = 256;  // Calls of one client. A quarter of the mailbox.
 // Half as many as a shard hands over of one caller's letters. The holder's may be behind them.
 constexpr size_t kWaitingLettersMax = 128;
+// How often a lock looks whether its caller has failed over. Most locks end before the first look.
+constexpr absl::Duration kLookAtCallerEvery = absl::Milliseconds(100);
 // A question is only lost with the state of the asked shard.
 constexpr Backoff kAskLimit{absl::Seconds(5), absl::Minutes(1)};
 
@@ -43,7 +46,12 @@ bool IsOfOwner(const InboundCall* call, uint64_t owner) {
          StampOf(*call->header().claim).owner == owner;
 }
 
-class TransactionLock final : public Holder {
+bool IsCallOf(const InboundCall& call, const ActorId& actor) {
+  const auto* by = std::get_if<ActorCall>(&call.header().id);
+  return by != nullptr && by->caller == actor;
+}
+
+class TransactionLock final : public TransactionPart {
  public:
   explicit TransactionLock(ActorParts& actor);
 
@@ -65,18 +73,19 @@ class TransactionLock final : public Holder {
 
   bool locked() const { return lock_ != nullptr; }
   bool asking() const { return patience_ > absl::ZeroDuration(); }
-  bool decides() const { return lock_->first == self_.id; }
+  bool decides() const { return lock_->decider == self_.id; }
   bool gives_way() const { return gives_way_at_ != absl::InfiniteFuture(); }
   bool OthersWait() const { return CountWaiting(lock_->owner) < mailbox_.size(); }
   bool IsDue(absl::Time now) const {
-    return now >= until_ || (now >= gives_way_at_ && !asking() && OthersWait());
+    if (now >= until_) return true;
+    return !asking() && (HasLostItsCaller(*lock_) || (now >= gives_way_at_ && OthersWait()));
   }
+  bool HasLostItsCaller(const TransactionStamp& run) const;
   size_t CountWaiting(uint64_t owner) const;
   LockVerdict JudgeByAge(const CallHeader& call) const;
   LockVerdict VerdictOn(const CallHeader& call) const;
-  std::optional<kj::Exception> WhyNotItsFirst(const CallHeader& call) const;
+  std::optional<kj::Exception> WhyNotItsDecider(const CallHeader& call) const;
   bool AnswersWithinTurn(kj::Own<InboundCall>& call);
-  bool RefusesCommit(kj::Own<InboundCall>& call);
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
@@ -90,7 +99,7 @@ class TransactionLock final : public Holder {
   void Keep();
   void RollBack(std::string_view why);
   void EndOverdue(std::string_view why);
-  void AskFirst();
+  void AskDecider();
 
   ActorParts& actor_;
   ActorSelf& self_ = actor_.self;
@@ -114,8 +123,8 @@ TransactionLock::TransactionLock(ActorParts& actor) : actor_(actor) {
   const auto limit = std::min(absl::Milliseconds(note->getLimitMs()), kLockLimitMax);
   const auto left = absl::FromUnixMillis(note->getTakenMs()) + limit - actor.WallNow();
   Begin({savepoint->claim, note->getAge(), std::min(limit, std::max(left, kLeftAfterFailover)),
-         DecodeActor(note->getFirst()), Grant{note->getLineage(), savepoint->turn},
-         note->getOwner()});
+         DecodeActor(note->getDecider()), Grant{note->getLineage(), savepoint->turn},
+         note->getOwner(), false, ShardEpoch{note->getCallerShard(), note->getCallerEpoch()}});
 }
 
 void TransactionLock::Begin(ActorLock lock) {
@@ -156,6 +165,12 @@ size_t TransactionLock::CountWaiting(uint64_t owner) const {
   return count;
 }
 
+bool TransactionLock::HasLostItsCaller(const TransactionStamp& run) const {
+  const auto& shards = self_.worker.map().shards;
+  return run.caller.epoch != 0 && run.caller.shard < shards.size() &&
+         shards[run.caller.shard].epoch > run.caller.epoch && !Mutated(kRunOutlivesExecution);
+}
+
 LockVerdict TransactionLock::JudgeByAge(const CallHeader& call) const {
   auto stamp = StampOf(*call.claim);
   if (IsLetter(call.id) && mailbox_.size() >= kWaitingLettersMax) stamp.is_first_call = false;
@@ -169,7 +184,8 @@ LockVerdict TransactionLock::VerdictOn(const CallHeader& call) const {
   const TransactionStamp& stamp = StampOf(claim);
   LockVerdict verdict = JudgeByAge(call);
   const absl::Time now = self_.Now();
-  if (now >= LatestEndOf(claim) || (verdict == kRuns && (asking() || IsDue(now)))) return kGone;
+  if (now >= LatestEndOf(claim) || HasLostItsCaller(stamp)) return kGone;
+  if (verdict == kRuns && (asking() || IsDue(now))) return kGone;
   // The holder's age may be a lie. Its lock gives way, which also ends a deadlock.
   if (verdict == kConflict && gives_way() && stamp.owner != lock_->owner &&
       absl::Nanoseconds(stamp.age) < -LockAllowance::kFree)
@@ -179,14 +195,14 @@ LockVerdict TransactionLock::VerdictOn(const CallHeader& call) const {
   return mailbox_.size() >= room && CountWaiting(stamp.owner) >= room ? kConflict : verdict;
 }
 
-// A client may name only a first participant at which it may also commit.
-std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const CallHeader& call) const {
+// A client may name only a decider at which it may also commit.
+std::optional<kj::Exception> TransactionLock::WhyNotItsDecider(const CallHeader& call) const {
   const Claim& claim = *call.claim;
   const TransactionStamp& stamp = StampOf(claim);
   const Registry& registry = self_.worker.registry();
-  if (stamp.owner == 0 || !registry.judges_callers() || stamp.first == self_.id)
+  if (stamp.owner == 0 || !registry.judges_callers() || stamp.decider == self_.id)
     return std::nullopt;
-  CallHeader commit{stamp.first, kActivationInterface, kCommitMethod};
+  CallHeader commit{stamp.decider, kActivationInterface, kCommitMethod};
   commit.by_actor = call.by_actor;
   commit.metadata = static_cast<const TransactionClaim&>(claim).caller;
   return CallRights(registry).Admit(commit, self_.worker.map());
@@ -195,7 +211,7 @@ std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const CallHeader& c
 // Refuses a call if its transaction may neither run nor wait at this actor.
 bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
   if (call->header().claim == nullptr) return AnswersWithinTurn(call);
-  if (auto why = WhyNotItsFirst(call->header())) {
+  if (auto why = WhyNotItsDecider(call->header())) {
     call->Finish(*std::move(why));
     return true;
   }
@@ -230,7 +246,9 @@ void TransactionLock::OnTurn(const Claim& claim) {
   note->setTakenMs(absl::ToUnixMillis(actor_.WallNow()));
   note->setAge(lock.age);
   note->setLimitMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(lock.limit)));
-  EncodeActor(lock.first, note->initFirst());
+  EncodeActor(lock.decider, note->initDecider());
+  note->setCallerShard(lock.caller.shard);
+  note->setCallerEpoch(lock.caller.epoch);
   note->setLineage(lock.grant.lineage);
   actor_.TakeSavepoint(claim, note.ToBytes());
   Begin(std::move(lock));
@@ -297,38 +315,38 @@ Payload TransactionLock::Perform(const InboundCall& call) {
   return EmptyResults();
 }
 
-// Commits the transaction, unless its lock on this actor has ended. The decision to commit, and the
+// Commits the transaction, unless this actor has given it up. The decision to commit, and the
 // messages that tell the other participants, are replicated as one change.
 CommitReply TransactionLock::Commit(const InboundCall& call) {
   auto request = DecodeCommitRequest(call.params());
   request.id = BoundRunId(request.id, call.header());
-  if (!locked() || lock_->id != request.id || lock_->grant != request.grant) {
+  const bool is_own = IsCallOf(call, self_.id);
+  if (is_own) {
+    if (undecided_runs.erase(request.id) == 0) return {false, "one of its locks was overdue"};
+  } else if (!locked() || lock_->id != request.id || lock_->grant != request.grant) {
     return {false, absl::StrCat("its lock on ", self_.Name(), " has ended", WhoHolds())};
+  } else if (!decides()) {
+    return {false, absl::StrCat(self_.Name(), " is not its first participant")};
   }
-  if (!decides()) return {false, absl::StrCat(self_.Name(), " is not its first participant")};
   for (const auto& other : request.others) {
     std::string why = WhyNoParticipant(other.actor, self_.worker.map());
     if (!why.empty() && !Mutated(kParticipantsBelieved)) return {false, std::move(why)};
   }
-  for (const auto& other : request.others) {
-    kept_.TellPart(other.actor, kFinishMethod, Encode(LockName{request.id, other.grant}));
-  }
-  Keep();
+  for (const auto& other : request.others)
+    TellAboutLock(actor_, other.actor, kFinishMethod, {request.id, other.grant});
+  if (!is_own) Keep();
   return {true, ""};
 }
 
-// Called when the client or actor that began a transaction abandons it. Rolls back at once if that
-// was a client, or if this actor is the first participant, which decides the outcome. Otherwise
-// asks the first participant for the outcome, because the transaction may still commit. After a
-// failover, the method that began it can run twice, and one run may abandon it while the other
-// commits it.
+// Called when the client or actor that began a transaction gives up a run. An actor that is not the
+// decider may do so while its commit is under way, so then only the decider knows the outcome.
 void TransactionLock::Release(const InboundCall& call, const LockName& name) {
   if (locked() && lock_->id == name.id) {
     const bool by_actor = std::holds_alternative<ActorCall>(call.header().id);
-    if (!by_actor || decides()) {
+    if (!by_actor || decides() || IsCallOf(call, lock_->decider)) {
       RollBack("it was given up");
     } else if (!asking()) {
-      AskFirst();
+      AskDecider();
     }
   }
   if (!mailbox_.HasClaim(name.id)) return;
@@ -345,53 +363,34 @@ void TransactionLock::SendAway(absl::FunctionRef<bool(const TransactionStamp&)> 
     calls_.Answer(kj::mv(call), Encode(TransactedAnswer{TransactedAnswer::Gone{why}}));
 }
 
-// Takes a letter of another participant. All of them are urgent, so they stay in their order.
+// Takes a letter of a participant or decider. All of them are urgent, so they stay in their order.
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
   const bool same = locked() && lock_->id == name.id;
   if (method == kAskMethod && !letter.returned) {
     if (same && decides() && !Mutated(kOverTooSoon)) EndOverdue("another lock was overdue");
-    return kept_.TellPart(letter.caller, kOverMethod, Encode(name));
+    if (!Mutated(kOverTooSoon)) undecided_runs.erase(name.id);
+    return TellAboutLock(actor_, letter.caller, kOverMethod, name);
   }
-  if (!same || letter.caller != lock_->first || name.grant != lock_->grant) return;
+  if (!same || letter.caller != lock_->decider || name.grant != lock_->grant) return;
   if (method == kFinishMethod) return Keep();
   // An actor that cannot even be asked has neither a lock nor a commit to tell.
-  EndOverdue("its first participant says that it was aborted");
+  EndOverdue("its decider says that it was aborted");
 }
 
-// Takes a letter about a run that has no lock here. The running turn cannot change the answer, and
-// a commit has posted its Finish before. The other letters count, because an Ask may be behind
-// them.
+// Takes an actor's call about a run that has no lock here. The running turn cannot change the
+// answer, and may be waiting for the sender. A commit has posted its Finish before. The other
+// letters count, because an Ask may be behind them.
 bool TransactionLock::AnswersWithinTurn(kj::Own<InboundCall>& call) {
   const CallHeader& header = call->header();
-  const uint16_t method = header.method_id;
-  if (!IsLetter(header.id)) return false;
-  if (method == kCommitMethod) return RefusesCommit(call);
-  LockName name;
-  const auto unreadable = kj::runCatchingExceptions([&] { name = DecodeLockName(call->params()); });
-  if (method == kReleaseMethod) name = {BoundRunId(name.id, header), {}};
-  if (unreadable != nullptr || (locked() && lock_->id == name.id)) return false;
-  if (method == kReleaseMethod) Release(*call, name);  // The turn may be waiting for its sender.
-  const ActorCall& letter = std::get<ActorCall>(header.id);
-  if (method == kAskMethod && !letter.returned) {
-    const Payload params = Encode(name);
-    const Letter::Content over{self_.id, letter.caller, kActivationInterface, kOverMethod,
-                               params.words()};
-    kept_.Post(Letter(over));  // TellPart() would make it a part of the turn.
-    kept_.MarkDirty();
-  }
-  calls_.Answer(kj::mv(call), EmptyResults());
-  return true;
-}
-
-// A commit that comes after its lock has ended must not wait for the running turn, which may be
-// waiting for the method that commits.
-bool TransactionLock::RefusesCommit(kj::Own<InboundCall>& call) {
+  if (!std::holds_alternative<ActorCall>(header.id)) return false;
   Id128 run;
-  const auto unreadable = kj::runCatchingExceptions(
-      [&] { run = BoundRunId(DecodeCommitRequest(call->params()).id, call->header()); });
+  const auto unreadable = kj::runCatchingExceptions([&] {
+    run = header.method_id == kCommitMethod ? DecodeCommitRequest(call->params()).id
+                                            : DecodeLockName(call->params()).id;
+  });
   if (unreadable != nullptr || (locked() && lock_->id == run)) return false;
-  const Payload refusal = Encode(Commit(*call));
-  calls_.Answer(kj::mv(call), refusal);
+  const Payload results = Perform(*call);
+  calls_.Answer(kj::mv(call), results);
   return true;
 }
 
@@ -441,30 +440,30 @@ void TransactionLock::EndOverdue(std::string_view why) {
 }
 
 absl::Time TransactionLock::NextLook() const {
-  return self_.Now() < gives_way_at_ ? std::min(until_, gives_way_at_) : until_;
+  const absl::Time now = self_.Now();
+  if (lock_->caller.epoch != 0 && !asking()) return std::min(until_, now + kLookAtCallerEvery);
+  return now < gives_way_at_ ? std::min(until_, gives_way_at_) : until_;
 }
 
-// If the lock is overdue, the first participant of the transaction ends the lock.
-// Other participants ask the first one for the outcome.
+// If the lock is overdue, the decider ends it. Other participants ask the decider for the outcome.
 void TransactionLock::Look(absl::Time now) {
   if (!locked() || kept_.open() || !IsDue(now)) return;
   if (decides() || Mutated(kLockEndsByItself)) {
     EndOverdue("its lock was overdue");
     return self_.turns.RunReady();
   }
-  AskFirst();
+  AskDecider();
 }
 
-// Asks the first participant, which decides, to end the transaction.
-void TransactionLock::AskFirst() {
+void TransactionLock::AskDecider() {
   if (asking()) {
     self_.host.log().Warning(
         "the outcome of a transaction is not known yet",
-        {{"actor", self_.Name()}, {"asked", self_.worker.NameOf(lock_->first)}});
+        {{"actor", self_.Name()}, {"asked", self_.worker.NameOf(lock_->decider)}});
   }
   patience_ = kAskLimit.Next(patience_);
   until_ = self_.Now() + patience_;
-  kept_.TellPart(lock_->first, kAskMethod, Encode(LockName{lock_->id, lock_->grant}));
+  TellAboutLock(actor_, lock_->decider, kAskMethod, {lock_->id, lock_->grant});
 }
 
 }  // namespace
@@ -484,7 +483,7 @@ kj::Own<InboundCall> Transactions::Unwrap(kj::Own<InboundCall> call, const Clust
                                           std::string& why_later) const {
   call = UnwrapTransacted(kj::mv(call));
   if (call.get() == nullptr) return call;
-  const std::string why = WhyNoParticipant(StampOf(*call->header().claim).first, map);
+  const std::string why = WhyNoParticipant(StampOf(*call->header().claim).decider, map);
   if (!why.empty()) why_later = "the transaction cannot run now: " + why;
   return call;
 }

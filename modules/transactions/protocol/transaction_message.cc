@@ -48,9 +48,11 @@ Payload Encode(const TransactedCall& from) {
   WriteId(from.stamp.id, out.initId());
   out.setAge(from.stamp.age);
   out.setLimitMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(from.stamp.limit)));
-  EncodeActor(from.stamp.first, out.initFirst());
+  EncodeActor(from.stamp.decider, out.initDecider());
   SetGrant(from.stamp.grant, out.initGrant());
   out.setIsFirstCall(from.stamp.is_first_call);
+  out.setCallerShard(from.stamp.caller.shard);
+  out.setCallerEpoch(from.stamp.caller.epoch);
   out.setInterface(from.interface_id);
   out.setMethod(from.method_id);
   out.setParams(from.params.words().asBytes());
@@ -64,8 +66,9 @@ TransactedCall DecodeTransactedCall(const Payload& payload) {
   const auto limit = absl::Milliseconds(in.getLimitMs());
   out.stamp = {ReadId(in.getId()), in.getAge(),
                std::clamp<absl::Duration>(limit, absl::Milliseconds(1), kLockLimitMax),
-               DecodeActor(in.getFirst()), GetGrant(in.getGrant())};
+               DecodeActor(in.getDecider()), GetGrant(in.getGrant())};
   out.stamp.is_first_call = in.getIsFirstCall();
+  out.stamp.caller = {in.getCallerShard(), in.getCallerEpoch()};
   KJ_REQUIRE(!out.stamp.id.IsZero(), "a transaction has no id");
   out.interface_id = in.getInterface();
   KJ_REQUIRE(out.interface_id != kActivationInterface,
@@ -130,7 +133,7 @@ CommitRequest DecodeCommitRequest(const Payload& payload) {
   capnp::FlatArrayMessageReader reader(payload.words());
   auto in = reader.getRoot<wire::CommitRequest>();
   CommitRequest out{ReadId(in.getId()), GetGrant(in.getGrant()), {}};
-  KJ_REQUIRE(in.getOthers().size() < kParticipantsMax, "a transaction has too many participants");
+  KJ_REQUIRE(in.getOthers().size() <= kParticipantsMax, "a transaction has too many participants");
   for (auto other : in.getOthers()) {
     out.others.push_back({DecodeActor(other.getActor()), GetGrant(other.getGrant())});
   }

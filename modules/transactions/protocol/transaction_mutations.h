@@ -12,6 +12,8 @@ namespace troupe {
 inline constexpr Mutation kOverTooSoon{"over_too_soon", "P6.15"};
 // Every participant undoes its changes at the time limit, without asking for the outcome.
 inline constexpr Mutation kLockEndsByItself{"lock_ends_by_itself", "P6.15"};
+// A run goes on after a failover of its caller, which then repeats calls under the same locks.
+inline constexpr Mutation kRunOutlivesExecution{"run_outlives_execution", "P6.15"};
 // A commit may name participants that no node hosts.
 inline constexpr Mutation kParticipantsBelieved{"participants_believed", "P6.15"};
 

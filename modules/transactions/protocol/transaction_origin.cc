@@ -10,6 +10,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/cut_short.h"
 #include "troupe/runtime/host.h"
+#include "troupe/transactions/protocol/transaction_mutations.h"
 
 namespace troupe {
 namespace {
@@ -24,8 +25,8 @@ kj::ForkedPromise<void> MakeFork(kj::Own<kj::PromiseFulfiller<void>>& fulfiller)
 
 }  // namespace
 
-TransactionOrigin::TransactionOrigin(kj::Own<CallScope> scope, Id128 id, int64_t age,
-                                     absl::Duration limit, absl::Time deadline)
+TransactionOrigin::TransactionOrigin(kj::Own<CallScope> scope, ActorParts* actor, Id128 id,
+                                     int64_t age, absl::Duration limit, absl::Time deadline)
     : scope_(kj::mv(scope)),
       id_(id),
       age_(age),
@@ -33,7 +34,9 @@ TransactionOrigin::TransactionOrigin(kj::Own<CallScope> scope, Id128 id, int64_t
       deadline_(deadline),
       lost_(MakeFork(lose_)),
       first_answered_(MakeFork(first_answers_)),
-      tasks_(*this) {}
+      tasks_(*this) {
+  if (actor != nullptr) actor_.emplace(*actor);
+}
 
 kj::Maybe<kj::Exception> TransactionOrigin::WhyNot(const ActorId& target) {
   if (closed_ || scope_->host() == nullptr) {
@@ -91,9 +94,11 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   ++calls_;
   members_.try_emplace(target);
   const bool first = !first_.has_value();
-  if (first) first_ = target;
-  TransactedCall call{{id_, age_, limit_, *first_, {}}, interface_id, method_id, std::move(params)};
+  if (first) Begin(target);
+  TransactedCall call{
+      {id_, age_, limit_, decider_, {}}, interface_id, method_id, std::move(params)};
   call.stamp.is_first_call = first;
+  if (actor_) call.stamp.caller = actor_->epoch();
   const absl::Time now = scope_->host()->clock().Now();
   const absl::Time deadline =
       options.deadline ? std::min(deadline_, now + *options.deadline) : deadline_;
@@ -110,10 +115,27 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
         return OnAnswer(target, interface_id, method_id, std::move(said));
       },
       [this, first](kj::Exception&& e) -> kj::Promise<Payload> {
+        if (ErrorCodeOf(e) == ErrorCode::kResultGone) {  // The call was retried after a failover.
+          Lose(Words(e));
+          return kj::NEVER_DONE;
+        }
         if (unknown_ == nullptr) unknown_ = kj::cp(e);
         if (first) first_answers_->reject(kj::cp(e));
         return kj::mv(e);
       }));
+}
+
+// Chooses the decider, just before the run's first call leaves. A journal of 1.0.0-rc.1 has no such
+// choice, and its first participants decide.
+void TransactionOrigin::Begin(const ActorId& first) {
+  first_ = first;
+  const bool may_decide = !is_replayed_ && actor_ && actor_->MayDecide();
+  const bool decides = scope_->RecallOrNote({id_.hi + 2, id_.lo}, may_decide).value_or(may_decide);
+  decider_ = decides ? scope_->self() : first;
+  if (is_replayed_ || !actor_) return;
+  if (decides) actor_->AddUndecided(id_);
+  // A replay that gets the id of this run must also learn that the run has begun.
+  if (!Mutated(kRunOutlivesExecution)) actor_->UpdateJournal();
 }
 
 // Waits for the answer even if the body does not, because the commit needs all answers. Stops
@@ -134,8 +156,10 @@ kj::Promise<Payload> TransactionOrigin::HandToBody(kj::Promise<Payload> answer) 
 std::optional<uint64_t> TransactionOrigin::GoesOnAsBefore(Id128 id, const CallFingerprint& next) {
   const Id128 place{id_.hi + 1, id_.lo + calls_};
   const uint64_t fresh = next.AtLevel(scope_->format_level());
-  const uint64_t recorded =
-      scope_->RecallOrNote(place, id.lo + fresh).value_or(id.lo + fresh) - id.lo;
+  const std::optional<uint64_t> earlier = scope_->RecallOrNote(place, id.lo + fresh);
+  if (!earlier) return fresh;
+  is_replayed_ = !Mutated(kRunOutlivesExecution);
+  const uint64_t recorded = *earlier - id.lo;
   if (recorded == fresh || next.Matches(recorded)) return recorded;
   if (scope_->AcceptsRecordedCalls()) return fresh;
   Lose("its body has gone another way than before its method ran again");
@@ -153,7 +177,9 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
   if (lost()) return kj::NEVER_DONE;
   if (scope_->host() == nullptr)
     return Disconnected("the caller that began the transaction has been deactivated");
-  call.stamp.grant = members_[target].grant;
+  // If the journal lacks the answer to a replayed call, it may have run already. The participant
+  // then refuses it, and the journal records that for the next replay.
+  call.stamp.grant = is_replayed_ ? kEndedGrant : members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);
   options.checksum = checksum;
@@ -195,16 +221,17 @@ void TransactionOrigin::Lose(std::string why) {
 }
 
 kj::Promise<CommitReply> TransactionOrigin::Commit() {
-  CommitRequest request{id_, members_.at(*first_).grant, {}};
+  has_asked_for_commit_ = true;
+  CommitRequest request{id_, decides_itself() ? Grant() : members_.at(decider_).grant, {}};
   for (const auto& [actor, member] : members_) {
-    if (actor != *first_) request.others.push_back({actor, member.grant});
+    if (actor != decider_) request.others.push_back({actor, member.grant});
   }
-  const Id128 id = DerivedId(id_, *first_, kActivationInterface, kCommitMethod, 0);
+  const Id128 id = DerivedId(id_, decider_, kActivationInterface, kCommitMethod, 0);
   return scope_
-      ->Call(*first_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
+      ->Call(decider_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
       .then([self = kj::addRef(*this), id](Payload&& answer) mutable {
         CommitReply reply = DecodeCommitReply(answer);
-        if (!reply.committed) self->scope_->NoteNoEffect(*self->first_, id);
+        if (!reply.committed) self->scope_->NoteNoEffect(self->decider_, id);
         return reply;
       });
 }
@@ -214,15 +241,29 @@ kj::Promise<void> TransactionOrigin::Release() {
   // Further calls of this run may still be queued, because they are sent only once the first call
   // has been answered. Lose() makes sure that they are never sent.
   Lose("it was given up");
-  auto first = ReleaseAt(*first_);
+  if (actor_) actor_->GiveUp(id_);
+  if (decides_itself()) return ReleaseOthers();
+  auto first = ReleaseAt(decider_);
   const bool by_actor = scope_->self().type != 0;
   if (!by_actor) return kj::joinPromises(kj::arr(kj::mv(first), ReleaseOthers()));
-  // Tell the other participants only after the first one has answered, because they ask the first
-  // one whether the transaction was committed.
+  // Tell the other participants only after the decider has answered, because they ask it whether
+  // the transaction was committed.
   return first.then([self = kj::addRef(*this)]() mutable {
     auto others = self->ReleaseOthers();
     return others.attach(kj::mv(self));
   });
+}
+
+void TransactionOrigin::Abandon() {
+  if (scope_->host() == nullptr) return;
+  if (!actor_) {
+    // The participants believe a client, so it must not give up what it may have committed.
+    if (scope_->self().type == 0 && !has_asked_for_commit_) (void)Release();
+    return;
+  }
+  Lose("it was dropped");
+  actor_->GiveUp(id_);
+  for (const auto& [participant, member] : members_) actor_->TellRelease(participant, id_);
 }
 
 kj::Promise<void> TransactionOrigin::ReleaseAt(const ActorId& actor) {
@@ -240,7 +281,7 @@ kj::Promise<void> TransactionOrigin::ReleaseAt(const ActorId& actor) {
 kj::Promise<void> TransactionOrigin::ReleaseOthers() {
   kj::Vector<kj::Promise<void>> released;
   for (const auto& [actor, member] : members_) {
-    if (actor != *first_) released.add(ReleaseAt(actor));
+    if (actor != decider_) released.add(ReleaseAt(actor));
   }
   return kj::joinPromises(released.releaseAsArray());
 }

@@ -14,6 +14,7 @@
 #include "kj/async.h"
 #include "troupe/actors/calls/call_fingerprint.h"
 #include "troupe/runtime/recycled_promise.h"
+#include "troupe/transactions/protocol/calling_actor.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/transactions/transaction.h"
 
@@ -22,8 +23,9 @@ namespace troupe {
 class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHandler {
  public:
   // `id` is the id of this run. `age` is the age of the transaction, as in TransactionStamp.
-  TransactionOrigin(kj::Own<CallScope> scope, Id128 id, int64_t age, absl::Duration limit,
-                    absl::Time deadline);
+  // `actor` has begun `scope`. It is null for a client, and while a backup is checked.
+  TransactionOrigin(kj::Own<CallScope> scope, ActorParts* actor, Id128 id, int64_t age,
+                    absl::Duration limit, absl::Time deadline);
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override;
@@ -45,6 +47,9 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   // wait.
   kj::Promise<void> Answered() { return tasks_.onEmpty(); }
   bool has_participants() const { return first_.has_value(); }
+  // Returns true if an earlier execution of the method has begun this run. It then gets only the
+  // recorded answers, and is lost at any other call.
+  bool is_replayed() const { return is_replayed_; }
   // Returns false, and loses the run, if an earlier execution of the method has made more calls.
   // The participants would commit those, too.
   bool EndsAsBefore() { return GoesOnAsBefore({}, 0).has_value(); }
@@ -54,6 +59,8 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   // Asks all participants to undo what this run has changed. Resolves when they have answered, or
   // after one second.
   kj::Promise<void> Release();
+  // Like Release(), but does not wait, and may be called while the commit is under way.
+  void Abandon();
 
  private:
   struct Member {
@@ -64,6 +71,8 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
 
   void taskFailed(kj::Exception&&) override {}
   kj::Maybe<kj::Exception> WhyNot(const ActorId& target);
+  void Begin(const ActorId& first);
+  bool decides_itself() const { return decider_ == scope_->self(); }
   kj::Promise<Payload> HandToBody(kj::Promise<Payload> answer);
   kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id, uint64_t checksum,
                             absl::Time deadline, CallMetadata metadata);
@@ -77,11 +86,15 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   SendOptions Until(absl::Time deadline, Id128 id);
 
   kj::Own<CallScope> scope_;
+  std::optional<CallingActor> actor_;
   const Id128 id_;
   const int64_t age_;
   const absl::Duration limit_;
   const absl::Time deadline_;
   std::optional<ActorId> first_;
+  ActorId decider_;  // Set with first_.
+  bool is_replayed_ = false;
+  bool has_asked_for_commit_ = false;
   CallMetadata metadata_;  // Of the first call. Its credentials own the run.
   std::map<ActorId, Member> members_;
   std::map<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals_;

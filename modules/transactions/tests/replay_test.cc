@@ -92,6 +92,40 @@ TEST_P(TransactionReplayTest, AFailedTransactionDoesNotRunBesideItsReplacement) 
   EXPECT_EQ(Balance("shop"), 1);
 }
 
+TEST_P(TransactionReplayTest, AFailoverRunsTheBodyAgainWithoutWaitingForTheLimitOfItsLocks) {
+  for (const bool has_effect : {false, true}) {
+    StartAndTell([has_effect](ActorContext& context) -> Task<void> {
+      if (has_effect) co_await context.Get<Purse>("fee").Deposit(1);
+      auto paid = Transact(context, [&context](Transaction& tx) -> Task<void> {
+        for (uint64_t i = 0; i < kPurses; ++i) co_await tx.Get<Purse>(Name(i)).Deposit(1);
+        co_await context.Sleep(absl::Seconds(1));
+      });
+      co_await paid;
+    });
+    cluster_->Run(absl::Milliseconds(500));
+    const absl::Time began = cluster_->world().Now();
+    KillClerk();
+    ASSERT_TRUE(Succeeds());
+    EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(4)) << has_effect;
+    EXPECT_EQ(PlainSum(), int64_t{kPurses}) << has_effect;
+  }
+}
+
+TEST_P(TransactionReplayTest, ADroppedTransactionEndsItsLocksAtOnce) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    auto dropped = Transact(context, [&context](Transaction& tx) -> Task<void> {
+      co_await MoveBody(tx, "p0", "p1", -1);
+      co_await context.Sleep(absl::Minutes(1));
+    });
+    co_await context.Sleep(absl::Milliseconds(500));
+  });
+  cluster_->Run(absl::Seconds(1));
+  const absl::Time began = cluster_->world().Now();
+  EXPECT_EQ(Balance("p0"), 0);
+  EXPECT_EQ(Balance("p1"), 0);
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(1));
+}
+
 TEST_P(TransactionReplayTest, AfterAnEffectItWaitsForLocksBeyondAllDeadlines) {
   for (const bool has_effect : {true, false}) {
     bool has_heard = false;
@@ -238,7 +272,7 @@ TEST_P(TransactionReplayTest, AnOperatorCanAcceptATransactionWhoseArgumentsDiffe
   const auto accepted =
       cluster_->Await(Repair(*client_, {RepairSubject::kRuns, RepairAction::kAccept}));
   EXPECT_THAT(accepted.entries.at(0).effects,
-              ::testing::ElementsAre("the commit of a transaction on Purse/p0"));
+              ::testing::ElementsAre("the commit of a transaction on Puppet/clerk"));
   EXPECT_TRUE(Succeeds());
   EXPECT_EQ(PlainSum(), 2);
 }

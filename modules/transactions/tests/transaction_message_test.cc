@@ -35,7 +35,7 @@ TEST(TransactionMessage, CarriesACallWithWhatItSaysOfItsTransaction) {
   EXPECT_EQ(got.stamp.id, (Id128{1, 2}));
   EXPECT_EQ(got.stamp.age, 3);
   EXPECT_EQ(got.stamp.limit, absl::Seconds(4));
-  EXPECT_EQ(got.stamp.first, (ActorId{5, "first"}));
+  EXPECT_EQ(got.stamp.decider, (ActorId{5, "first"}));
   EXPECT_EQ(got.stamp.grant, (Grant{6, 7}));
   EXPECT_EQ(got.interface_id, 8u);
   EXPECT_EQ(got.method_id, 9u);
@@ -74,7 +74,7 @@ TEST(TransactionMessage, CarriesTheOutcome) {
 
 TEST(TransactionMessage, RefusesMoreParticipantsThanThereMayBe) {
   CommitRequest request{{1, 2}, {3, 4}, {}};
-  request.others.resize(kParticipantsMax, {{5, "b"}, {6, 7}});
+  request.others.resize(kParticipantsMax + 1, {{5, "b"}, {6, 7}});
   EXPECT_ANY_THROW(DecodeCommitRequest(Encode(request)));
 }
 

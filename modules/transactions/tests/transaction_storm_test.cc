@@ -4,9 +4,11 @@
 
 #include "absl/strings/str_join.h"
 #include "mutating.h"
+#include "puppet.h"
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/transactions/protocol/transaction_mutations.h"
@@ -29,6 +31,14 @@ class TransactionStormTest : public PurseFixture {
       text += "; " + what;
     }
   };
+
+  // Hosts the type Puppet. Its actor "clerk" does `work` when it is told to act.
+  void HostClerk(PuppetStrings::Work work, ActorTypeOptions options = {}) {
+    strings_.task = std::move(work);
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); },
+                                options);
+  }
+  Puppet::Ref Clerk() { return client_->Get<Puppet>("clerk"); }
 
   void Begin(uint64_t seed) {
     cluster_.reset();
@@ -116,6 +126,7 @@ class TransactionStormTest : public PurseFixture {
     return false;
   }
 
+  PuppetStrings strings_;
   Traffic traffic_;
   std::vector<kj::Promise<void>> going_;
 };
@@ -130,6 +141,54 @@ TEST_P(TransactionStormTest, NobodySeesAHalfThroughKillsAndMoves) {
 TEST_P(TransactionStormTest, NobodySeesAHalfThoughHoldsEndAllTheTime) {
   const auto found = WrongThroughKills(GetParam(), {.limit = absl::Milliseconds(10)});
   EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
+}
+
+// In both cases, the first participants decide for the clerks, too.
+TEST_P(TransactionStormTest, NobodySeesAHalfIfTheCallersAreOnlyInMemory) {
+  HostClerk(nullptr, {.durable = true});
+  const auto found = WrongThroughKills(GetParam());
+  EXPECT_TRUE(cluster_->NewestMap()->IsOnDisk());
+  EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
+}
+
+TEST_P(TransactionStormTest, NobodySeesAHalfAtTheFirstFormatLevel) {
+  const PretendedFormatLevel level(1);
+  const auto found = WrongThroughKills(GetParam());
+  EXPECT_EQ(cluster_->NewestMap()->format_level, 1u);
+  EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
+}
+
+// The clerks have had an effect, and so must end each transaction, whose locks are often overdue.
+TEST_P(TransactionStormTest, NoFailoverFailsOrRepeatsTheTransactionsOfAMethod) {
+  constexpr int64_t kRounds = 40;
+  const TransactOptions options{.limit = absl::Milliseconds(GetParam() % 2 == 0 ? 10'000 : 50)};
+  size_t ended = 0;
+  HostClerk([options, &ended](ActorContext& context) -> Task<void> {
+    if (context.key() == "clerk") {
+      for (uint64_t i = 0; i < kPurses; ++i) context.Tell<Puppet>(Name(i)).Act();
+      co_return;
+    }
+    for (int64_t round = 0; round < kRounds; ++round) {
+      const std::string from = Name(context.Random() % kPurses);
+      const auto pause = absl::Milliseconds(context.Random() % 4 == 0 ? 25 : 0);
+      const auto body = [&](Transaction& tx) -> Task<void> {
+        co_await tx.Get<Purse>(from).Withdraw(1);
+        co_await context.Sleep(pause);
+        co_await tx.Get<Purse>("own" + context.key()).Deposit(1);
+      };
+      auto paid = Transact(context, body, options);
+      co_await paid;
+      co_await context.Sleep(absl::Milliseconds(context.Random() % 200));
+    }
+    ++ended;
+  });
+  Begin(GetParam());
+  Wait(Clerk().Act());
+  Random random(GetParam());
+  for (int i = 0; i < 5; ++i) Trouble(random);
+  ASSERT_TRUE(cluster_->RunUntil([&ended] { return ended >= kPurses; }, absl::Minutes(2)));
+  for (uint64_t i = 0; i < kPurses; ++i) EXPECT_EQ(Balance("own" + Name(i)), kRounds) << i;
+  EXPECT_EQ(PlainSum(), kAll - int64_t{kPurses} * kRounds);
 }
 
 TEST_P(TransactionStormTest, NobodySeesAHalfThroughFaultsOfAllKinds) {
@@ -250,39 +309,63 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   }
 }
 
-// An actor's method runs a transaction. Attempt 1 fails with a lock conflict, and attempt 2
-// commits. The node dies before the method ends, so the method is replayed on another node. In the
-// replay, attempt 1 must fail with the same conflict although the lock is now free. Otherwise the
-// transaction would commit twice.
-TEST_P(TransactionWithoutTest, AConflictThatIsInNoJournalIsFoundOut) {
+// The node of a method dies after the commit. The replay must find the commit in the journal.
+TEST_P(TransactionWithoutTest, ACommitThatIsInNoJournalIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
     const Mutating mutating(kJournalOutsideBatch, without);
-    uint64_t wrong = 0;
-    for (int64_t step = 0; step < 400 && wrong == 0; ++step) {
-      // Both transactions are equally old, so their ids decide which one must give way in the
-      // conflict. Each step uses another seed, and thus other ids.
-      Begin(1000 * GetParam() + static_cast<uint64_t>(step));
-      auto other = Transact(*client_,
-                            [&](Transaction& tx) -> Task<void> {
-                              co_await tx.Get<Purse>("p0").Deposit(0);
-                              auto pause = After(absl::Milliseconds(10));
-                              co_await pause;
-                            })
-                       .AsPromise()
-                       .eagerlyEvaluate(nullptr);
-      cluster_->Run(absl::Milliseconds(2));
-      std::string clerk = "clerk";
-      while (PrimaryOf(clerk) == PrimaryOf("p0")) clerk += "k";
-      auto moved = At(clerk).Move("p0", "p1", 1).AsPromise().eagerlyEvaluate(nullptr);
-      cluster_->Run(absl::Milliseconds(8) + absl::Microseconds(50 * step));
-      cluster_->Kill(PrimaryOf(clerk));
-      Wait(Task<void>(kj::mv(other)));
-      EXPECT_EQ(cluster_->Await(kj::mv(moved)), 1u);
-      if (Balance("p1") != kMoney + 1) ++wrong;
-      // Without a journal, a replay may also withdraw twice within one attempt.
-      EXPECT_TRUE(without || PlainSum() == kAll) << step;
-    }
-    EXPECT_EQ(wrong > 0, without) << wrong;
+    Begin(GetParam());
+    auto paying = At("clerk").Try("pay p1 or else p0");
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->Kill(PrimaryOf("clerk"));
+    Wait(kj::mv(paying));
+    EXPECT_EQ(Balance("p1"), without ? kMoney + 2 : kMoney + 1);
+  }
+}
+
+// The calling actor decides. Once it has told an overdue lock that the run is over, it must not
+// commit that run.
+TEST_P(TransactionWithoutTest, ACommitAfterTheCallerHasSaidOverIsFoundOut) {
+  int runs = 0;
+  HostClerk([&runs](ActorContext& context) -> Task<void> {
+    const auto body = [&](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Purse>("p0").Withdraw(10);
+      if (++runs == 1) co_await context.Sleep(absl::Seconds(1));
+      co_await tx.Get<Purse>("p1").Deposit(10);
+    };
+    auto paid = Transact(context, body, {.limit = absl::Milliseconds(300)});
+    co_await paid;
+  });
+  for (const bool without : MutationOffAndOn()) {
+    const Mutating mutating(kOverTooSoon, without);
+    runs = 0;
+    Begin(GetParam());
+    Wait(Clerk().Act());
+    EXPECT_EQ(Balance("p0"), without ? kMoney : kMoney - 10);
+    EXPECT_EQ(Balance("p1"), kMoney + 10);
+  }
+}
+
+// The journal names the run, but lacks the answer to its withdrawal. If the replay made that call
+// again under the same lock, it would find the purse empty.
+TEST_P(TransactionWithoutTest, ARunThatOutlivesItsExecutionIsFoundOut) {
+  HostClerk([](ActorContext& context) -> Task<void> {
+    co_await context.Get<Purse>("fee").Deposit(1);
+    auto paid = Transact(context, [&context](Transaction& tx) -> Task<void> {
+      co_await MoveBody(tx, "rich", "poor", kMoney);
+      co_await context.Sleep(absl::Seconds(1));
+    });
+    co_await paid;
+  });
+  for (const bool without : MutationOffAndOn()) {
+    const Mutating mutating(kRunOutlivesExecution, without);
+    Begin(GetParam());
+    Wait(At("rich").Deposit(kMoney));
+    auto acting = Clerk().Act();
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->Kill(cluster_->PrimaryOf(Clerk().id()));
+    EXPECT_THAT(ErrorOf(kj::mv(acting).AsPromise()),
+                HasSubstr(without ? "there is less in this purse" : "no error"));
+    EXPECT_EQ(Balance("poor"), without ? 0 : kMoney);
   }
 }
 
