@@ -27,7 +27,8 @@ class CallScope : public CallOrigin {
   virtual kj::Promise<void> Sleep(absl::Duration duration) = 0;
 
   // ---- For the scope of an actor. Calls with a SendOptions::checksum are tentative, and keep
-  // their deadlines. Any other call is an effect of the method (docs/channels.md).
+  // their deadlines. A replay may make them again although they have run, so the module must see to
+  // it that they do no harm then. Any other call is an effect of the method (docs/channels.md).
 
   // Returns the deadline of the method's own call. Returns nothing if the method has had an effect,
   // so that the scope must go on until it succeeds.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +28,10 @@
 
 namespace troupe {
 namespace {
+
+// From this format level on, the tentative calls of a scope are queries. Below it, a node of
+// 1.0.0-rc.1 may replay the journal, and would make each call again that it does not find there.
+constexpr uint32_t kLevelOfTentativeQueries = 2;
 
 // Returns true if a pool or the threads for Offload() have not taken the work.
 bool HasFoundNoRoom(const kj::Exception& error) { return ErrorCodeOf(error) == ErrorCode::kBusy; }
@@ -109,15 +114,17 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
   }
 
   // Sends the call when all changes on which it may depend are safe (P6.6).
-  Task<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
+  Task<Payload> Send(Router::Caller& caller, CallHeader header, Payload params,
+                     absl::Time deadline) {
     const TaskGroup::Scope no_group({});  // Nobody needs to await a read (R9).
-    return SendWhenSafe(std::move(header), std::move(params), deadline);
+    return SendWhenSafe(caller, std::move(header), std::move(params), deadline);
   }
 
   bool holds_calls() const { return held_ > 0; }
 
  private:
-  Task<Payload> SendWhenSafe(CallHeader header, Payload params, absl::Time deadline) {
+  Task<Payload> SendWhenSafe(Router::Caller& caller, CallHeader header, Payload params,
+                             absl::Time deadline) {
     const auto alive = kj::addRef(*this);
     kj::Promise<Payload> answer = nullptr;
     {
@@ -129,7 +136,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       } else if (calls_ == nullptr) {
         answer = Deactivated();
       } else {
-        answer = calls_->self_.caller.Call(std::move(header), std::move(params), deadline);
+        answer = caller.Call(std::move(header), std::move(params), deadline);
       }
     }
     auto outcome = co_await Settled(answer);
@@ -194,7 +201,8 @@ class CallOrigins::TurnScope final : public CallScope {
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
         name_(name),
-        id_(id) {}
+        id_(id),
+        caller_(calls.self_.worker.router()) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
@@ -209,6 +217,8 @@ class CallOrigins::TurnScope final : public CallScope {
     if (is_effect) limits.deadline.reset();
     StepKey key = calls->TakeStep(target, interface_id, method_id, params, options);
     CallHeader header = calls->HeaderOfTurn(target, interface_id, method_id, key.id, options);
+    if (!is_effect && TravelsAsQuery(target))
+      return CallAsQuery(std::move(key), std::move(header), std::move(params), options);
     // A scope has one effect, such as a commit, which a retry after a loss must not repeat (C23).
     if (auto& call = std::get<ActorCall>(header.id); call.key && is_effect)
       call.id = DerivedId(name_, target, interface_id, method_id, 0);
@@ -257,12 +267,43 @@ class CallOrigins::TurnScope final : public CallScope {
     return runs ? calls->kept_.turn->journal.get() : nullptr;
   }
 
+  // A tentative call is a letter only if it would overtake a call that the method has made by other
+  // means. Once a query has gone to an actor, all later calls follow it, so that they stay in
+  // order.
+  bool TravelsAsQuery(const ActorId& target) {
+    if (queried_.contains(target)) return true;
+    if (format_level() < kLevelOfTentativeQueries || journal()->HasLettersFor(target) ||
+        !turns_->calls()->self_.caller.IsIdle(target))
+      return false;
+    return queried_.insert(target).second;
+  }
+
+  // Sends the call as a client would, so that neither it nor its answer needs a batch of this
+  // shard.
+  kj::Promise<Payload> CallAsQuery(StepKey&& key, CallHeader&& header, Payload params,
+                                   const SendOptions& options) {
+    CallOrigins& calls = *turns_->calls();
+    if (calls.IsRefusedForLoad()) return kj::NEVER_DONE;
+    std::get<ActorCall>(header.id).key = {};
+    header.chain.back().has_effects = journal()->has_effects();
+    const absl::Time deadline = calls.DeadlineOf(options, calls.self_.Now(), nullptr);
+    auto attempt = [self = kj::addRef(*this), header = std::move(header),
+                    params = std::move(params), deadline]() mutable -> kj::Promise<Payload> {
+      return self->turns_->Send(self->caller_, std::move(header), std::move(params), deadline);
+    };
+    const TaskGroup::Scope no_group({});  // The module decides what becomes of an error.
+    return journal()->Make(std::move(key), {kj::mv(attempt)});
+  }
+
   kj::Own<TurnOrigin> turns_;
   const std::string called_;
   const ActorId self_;
   const uint64_t turn_;
   const Id128 name_;  // Unlike `id_`, it follows from the run's id alone.
   const Id128 id_;
+  // The queries must not wait behind those of another scope, which may be waiting for this one.
+  Router::Caller caller_;
+  std::set<ActorId> queried_;
 };
 
 CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
@@ -495,8 +536,8 @@ kj::Promise<Payload> CallOrigins::Route(CallHeader header, Payload params, absl:
     return of_turns_->WhenKnown(called,
                                 self_.caller.Call(std::move(header), std::move(params), deadline));
   }
-  return of_turns_->WhenKnown(called,
-                              of_turns_->Send(std::move(header), std::move(params), deadline));
+  return of_turns_->WhenKnown(
+      called, of_turns_->Send(self_.caller, std::move(header), std::move(params), deadline));
 }
 
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
@@ -504,7 +545,7 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
   header.by_actor = true;
   if (header.local_epoch == 0 && (of_turns_->holds_calls() || header.calls_back() ||
                                   !self_.shard.commits.IsSafe(kept_.Needed())))
-    return of_turns_->Send(std::move(header), std::move(params), deadline);
+    return of_turns_->Send(self_.caller, std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }
 

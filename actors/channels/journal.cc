@@ -40,6 +40,15 @@ enum OwnStep : uint64_t { kParamsStep = 1, kSeedStep, kClockStep };
 
 kj::Exception ExecutionEnded() { return Disconnected("the calling actor has been deactivated"); }
 
+// Keeps the list of Journal::ListClaimed() for a run of `caller`.
+void ListIfClaimed(const StepKey& step, const ActorId& caller, RecycledList<ActorId>& claimed) {
+  const bool is_of_module = step.interface_id == kActivationInterface && step.callee.type != 0;
+  if (!is_of_module || step.callee == caller || std::ranges::count(claimed, step.callee) > 0)
+    return;
+  if (claimed.size() == kClaimedListedMax) claimed.pop_front();
+  claimed.push_back(step.callee);
+}
+
 }  // namespace
 
 // Counts a query as open, from its beginning until it has an outcome or its promise is dropped.
@@ -404,11 +413,7 @@ kj::Promise<Payload> Journal::Call(Ask&& ask) {
   if (execution_ == nullptr) return ExecutionEnded();
   if (refusal_) return kj::NEVER_DONE;
   has_called_ = true;
-  if (ask.key.interface_id == kActivationInterface &&
-      std::ranges::count(claimed_, ask.key.callee) == 0) {
-    if (claimed_.size() == kClaimedListedMax) claimed_.pop_front();
-    claimed_.push_back(ask.key.callee);
-  }
+  ListIfClaimed(ask.key, actor_, claimed_);
   Step* const known = Match(ask.key, ask.is_effect);
   if (known != nullptr && known->note.outcome == Ending::kResults) return Replay(*known);
   if (known == nullptr && !ask.has_begun && !catching_up()) {
@@ -603,6 +608,7 @@ kj::Promise<Payload> Journal::Make(StepKey&& key, Query&& query) {
   if (execution_ == nullptr) return ExecutionEnded();
   if (refusal_) return kj::NEVER_DONE;
   has_called_ |= key.callee.type != 0;
+  ListIfClaimed(key, actor_, claimed_);
   const Step* const known = Match(key, query.kind == Query::Kind::kEffect);
   const bool has_outcome = known != nullptr && known->note.outcome != Ending::kOpen &&
                            known->note.outcome != Ending::kGone;

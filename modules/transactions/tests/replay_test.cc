@@ -92,6 +92,22 @@ TEST_P(TransactionReplayTest, AFailedTransactionDoesNotRunBesideItsReplacement) 
   EXPECT_EQ(Balance("shop"), 1);
 }
 
+TEST_P(TransactionReplayTest, TheCallsOfItsBodyAreNotReplicatedAtTheCaller) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    auto paid = Transact(context, [&context](Transaction& tx) -> Task<void> {
+      co_await MoveBody(tx, "p0", "p1", 0);
+      co_await context.Sleep(absl::Seconds(1));
+    });
+    co_await paid;
+    co_await context.Sleep(absl::Seconds(1));
+  });
+  cluster_->Run(absl::Milliseconds(500));
+  EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_GT(Logged(Letter::Kind::kStep), 0u);  // The commit is an effect.
+  EXPECT_EQ(Look("p1").deposits, 1u);
+}
+
 TEST_P(TransactionReplayTest, AFailoverRunsTheBodyAgainWithoutWaitingForTheLimitOfItsLocks) {
   for (const bool has_effect : {false, true}) {
     StartAndTell([has_effect](ActorContext& context) -> Task<void> {
