@@ -37,6 +37,14 @@ struct TypeSchema {
   state @1 :UInt64;              # Id of the struct for the actor's state. 0 if it keeps no state.
   nodes @2 :List(Schema.Node);   # The interface, the state, the errors, and all types that these use.
   errors @3 :List(MethodError);
+  maps @4 :List(StoredMap);      # A node of 1.0.0-rc.1 lists none.
+  stateVersion @5 :UInt32;       # See ActorTypeOptions::state_version.
+
+  struct StoredMap {  # A StateMap or a DiskMap.
+    name @0 :Data;
+    code @1 :Text;      # Of the types of its keys and values. Empty if the map is only declared.
+    values @2 :UInt64;  # Id of the struct of its values, which is among `nodes`. 0 for other values.
+  }
 
   struct MethodError {  # A struct that a method names in $Troupe.throws.
     interface @0 :UInt64;

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "capnp/message.h"
+#include "troupe/actors/registry.h"
 #include "troupe/actors/schemas.capnp.h"
+#include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 namespace {
@@ -47,29 +49,60 @@ class SchemaCollector {
   std::vector<capnp::Schema> found_;
 };
 
-}  // namespace
+void AddStored(const ActorType& type, SchemaCollector& collector, wire::TypeSchema::Builder out) {
+  if (type.state) {
+    collector.Add(*type.state);
+    out.setState(type.state->getProto().getId());
+  }
+  out.setStateVersion(type.options.state_version);
+  std::map<std::string, std::string> codes = type.stored.maps;
+  for (const auto& [name, values] : type.stored.by_name) codes.try_emplace(name);
+  auto maps = out.initMaps(static_cast<unsigned>(codes.size()));
+  for (unsigned next = 0; const auto& [name, code] : codes) {
+    auto map = maps[next++];
+    map.setName(DataOf(name));
+    map.setCode(code.c_str());
+    const auto values = type.stored.by_name.find(name);
+    if (values == type.stored.by_name.end()) continue;
+    collector.Add(values->second);
+    map.setValues(values->second.getProto().getId());
+  }
+}
 
-Payload EncodeTypeSchema(capnp::InterfaceSchema interface, std::optional<capnp::StructSchema> state,
-                         std::span<const MethodError> errors) {
+void AddErrors(const ActorType& type, SchemaCollector& collector, wire::TypeSchema::Builder out) {
+  auto listed = out.initErrors(static_cast<unsigned>(type.errors.size()));
+  for (unsigned i = 0; i < listed.size(); ++i) {
+    const MethodError& error = type.errors[i];
+    collector.Add(error.schema);
+    listed[i].setInterface(error.interface_id);
+    listed[i].setMethod(error.method_id);
+    listed[i].setId(error.schema.getProto().getId());
+  }
+}
+
+// `type` may be null.
+Payload EncodeSchemaOf(capnp::InterfaceSchema interface, const ActorType* type) {
   SchemaCollector collector;
   collector.Add(interface);
-  if (state) collector.Add(*state);
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::TypeSchema>();
   out.setInterface(interface.getProto().getId());
-  if (state) out.setState(state->getProto().getId());
-  auto listed = out.initErrors(static_cast<unsigned>(errors.size()));
-  for (unsigned i = 0; i < listed.size(); ++i) {
-    collector.Add(errors[i].schema);
-    listed[i].setInterface(errors[i].interface_id);
-    listed[i].setMethod(errors[i].method_id);
-    listed[i].setId(errors[i].schema.getProto().getId());
+  if (type != nullptr) {
+    AddStored(*type, collector, out);
+    AddErrors(*type, collector, out);
   }
   auto nodes = out.initNodes(static_cast<unsigned>(collector.found().size()));
   for (unsigned i = 0; i < nodes.size(); ++i) {
     nodes.setWithCaveats(i, collector.found()[i].getProto());
   }
   return Payload::Of(message);
+}
+
+}  // namespace
+
+Payload EncodeTypeSchema(const ActorType& type) { return EncodeSchemaOf(type.interface, &type); }
+Payload EncodeTypeSchema(capnp::InterfaceSchema interface) {
+  return EncodeSchemaOf(interface, nullptr);
 }
 
 }  // namespace troupe

@@ -3,9 +3,6 @@
 // Pure.
 #pragma once
 
-#include <optional>
-#include <span>
-
 #include "capnp/schema.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/error.h"
@@ -20,8 +17,10 @@ struct MethodError {
   const internal::ErrorClass* known;
 };
 
-// Returns the schema of an actor type as a message. `state` is the struct for the actor's state.
-Payload EncodeTypeSchema(capnp::InterfaceSchema interface, std::optional<capnp::StructSchema> state,
-                         std::span<const MethodError> errors = {});
+struct ActorType;
+
+// These return the schema as a message: of an actor type, or of an interface that no actor has.
+Payload EncodeTypeSchema(const ActorType& type);
+Payload EncodeTypeSchema(capnp::InterfaceSchema interface);
 
 }  // namespace troupe

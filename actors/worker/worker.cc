@@ -250,7 +250,7 @@ void Worker::AnswerSchema(InboundCall& call) const {
   const ActorType* type = self_.registry.Find(call.header().actor.type);
   if (type == nullptr)
     return call.Finish(Unimplemented(WhyNotHosted(call.header().actor, node(), map())));
-  call.Finish(EncodeTypeSchema(type->interface, type->state, type->errors));
+  call.Finish(EncodeTypeSchema(*type));
 }
 
 void Worker::CallPool(kj::Own<InboundCall> call) {

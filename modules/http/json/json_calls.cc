@@ -79,12 +79,10 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
     const ActorType* own = registry_->Find(type);
     const auto language = registry_->languages().find(type);
     if (own != nullptr) {
-      return keep(std::make_shared<const TypeSchema>(
-          EncodeTypeSchema(own->interface, own->state, own->errors)));
+      return keep(std::make_shared<const TypeSchema>(EncodeTypeSchema(*own)));
     }
     if (language != registry_->languages().end()) {
-      return keep(
-          std::make_shared<const TypeSchema>(EncodeTypeSchema(language->second, std::nullopt)));
+      return keep(std::make_shared<const TypeSchema>(EncodeTypeSchema(language->second)));
     }
   }
   return origin_

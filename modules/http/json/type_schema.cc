@@ -13,6 +13,7 @@
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
+#include "troupe/rpc/message_bytes.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {
@@ -228,7 +229,7 @@ std::optional<Json> DefaultOf(capnp::StructSchema::Field field) {
   }
 }
 
-TypeSchema::TypeSchema(const Payload& encoded) {
+TypeSchema::TypeSchema(const Payload& encoded) : encoded_(Payload::Copy(encoded.words())) {
   // Load the compiled schema of ActorRef first. Refs in messages can then be read and written with
   // the generated class ActorRef.
   loader_.loadCompiledTypeAndDependencies<schema::ActorRef>();
@@ -247,6 +248,11 @@ TypeSchema::TypeSchema(const Payload& encoded) {
     }
   }
   if (in.getState() != 0) state_ = loader_.get(in.getState()).asStruct();
+  state_version_ = in.getStateVersion();
+  for (auto map : in.getMaps()) {
+    maps_.push_back({TextOf(map.getName()), map.getCode().cStr(), std::nullopt});
+    if (map.getValues() != 0) maps_.back().values = loader_.get(map.getValues()).asStruct();
+  }
 }
 
 void TypeSchema::AddMethods(capnp::InterfaceSchema interface) {

@@ -41,6 +41,12 @@ class TypeSchema {
     capnp::StructSchema params = {}, results = {};          // Of `schema`, which looks them up.
   };
 
+  struct StoredMap {  // A StateMap or a DiskMap.
+    std::string name;
+    std::string code;  // Of its types (state_map_types.h). Empty if the map is only declared.
+    std::optional<capnp::StructSchema> values;
+  };
+
   // Throws FAILED if `encoded` is not a message of EncodeTypeSchema().
   explicit TypeSchema(const Payload& encoded);
   KJ_DISALLOW_COPY(TypeSchema);
@@ -54,6 +60,9 @@ class TypeSchema {
   const Method* Find(std::string_view method) const;
   const Method* Find(uint64_t interface_id, uint16_t method_id) const;
   const std::optional<capnp::StructSchema>& state() const { return state_; }
+  uint32_t state_version() const { return state_version_; }
+  const std::vector<StoredMap>& maps() const { return maps_; }
+  const Payload& encoded() const { return encoded_; }
   // For the functions of json_message.h, if they convert a struct of this type.
   const JsonPlans& plans() const { return plans_; }
 
@@ -63,12 +72,15 @@ class TypeSchema {
  private:
   void AddMethods(capnp::InterfaceSchema interface);
 
+  const Payload encoded_;
   capnp::SchemaLoader loader_;
   JsonPlans plans_;
   uint64_t id_ = 0;
   std::string name_;
   std::map<std::string, Method, std::less<>> methods_;
   std::optional<capnp::StructSchema> state_;
+  uint32_t state_version_ = 0;
+  std::vector<StoredMap> maps_;
 };
 
 }  // namespace troupe

@@ -11,12 +11,12 @@ namespace troupe {
 namespace {
 
 TEST(TypeSchemaText, ShowsTheWordsThatChangeTheGuaranteesOfAMethod) {
-  const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Neighbor>(), std::nullopt));
+  const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Neighbor>()));
   EXPECT_THAT(schema.ToText(), ::testing::HasSubstr(" $Troupe.readOnly;"));
 }
 
 TEST(TypeSchemaText, NamesMapsAndSetsWithTheirOwnArguments) {
-  const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Shelf>(), std::nullopt));
+  const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Shelf>()));
   for (const char* part :
        {"(names :Troupe.Set(Text), forms :Troupe.Set(Troupe.Time), ",
         "every :Troupe.Duration = (seconds = 30, nanoseconds = 0), ",

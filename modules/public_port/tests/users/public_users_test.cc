@@ -40,7 +40,7 @@ class PublicUsersTest : public ClubTest {
     return harness.Fails(users->Identify(token, kAddress));
   }
   std::string Call(const char* user, const char* name, const char* key, const char* json = "") {
-    const TypeSchema club(EncodeTypeSchema(capnp::Schema::from<Club>(), std::nullopt));
+    const TypeSchema club(EncodeTypeSchema(capnp::Schema::from<Club>()));
     JsonCalls calls(
         ClientAccess(harness.client()).Origin(), [this] { return harness.cluster().NewestMap(); },
         nullptr);
