@@ -28,6 +28,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "capnp/dynamic.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/json/json_plans.h"
@@ -52,6 +53,11 @@ std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterSta
 // but those to whom the message was sent: for traces, dead letters and views of states.
 std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
                                  const JsonPlans& plans = {});
+// Like ToJsonWithoutSecrets(), but passes the value of each field by itself, with the index of the
+// field in its schema.
+using TakeJsonField = absl::FunctionRef<void(unsigned index, std::string_view json)>;
+void ForEachFieldWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                                const JsonPlans& plans, TakeJsonField take);
 
 // Reads a JSON object into `out`. Fields that are missing keep their default values. If the message
 // contains refs, `refs` sends the calls that are made by these refs. Throws FAILED, naming the

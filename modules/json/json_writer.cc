@@ -40,6 +40,20 @@ class JsonWriter {
     WriteFields(RawStructOf(value), plans.Of(value.getSchema()));
     return std::move(out_).Take();
   }
+  void WriteEachField(capnp::DynamicStruct::Reader root, const JsonPlans& plans,
+                      TakeJsonField take) {
+    const RawStructReader value = RawStructOf(root);
+    const JsonPlan& plan = plans.Of(root.getSchema());
+    const JsonField* const member = MemberOfUnion(value, plan);
+    for (unsigned index = 0; const JsonField& field : plan.members().fields) {
+      if (!field.is_in_union() || &field == member) {
+        out_.Truncate(0);
+        WriteField({value, field});
+        take(index, out_.text());
+      }
+      ++index;
+    }
+  }
 
  private:
   using Kind = JsonPlan::Kind;
@@ -273,6 +287,11 @@ std::string ResultsToJson(capnp::DynamicStruct::Reader results, const ClusterSta
 std::string ToJsonWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
                                  const JsonPlans& plans) {
   return JsonWriter(map, JsonWriter::For::kOperator).WriteRoot(message, plans);
+}
+
+void ForEachFieldWithoutSecrets(capnp::DynamicStruct::Reader message, const ClusterState& map,
+                                const JsonPlans& plans, TakeJsonField take) {
+  JsonWriter(map, JsonWriter::For::kOperator).WriteEachField(message, plans, take);
 }
 
 std::string internal::WriteServiceJson(
