@@ -23,24 +23,6 @@ constexpr size_t kMergedPageBytes = kPageBytes * 3 / 4;
 static_assert(3 * (kStateMapKeyBytesMax + 16) <= kPageBytes,
               "A page must have room for three children: raise kPageBytes");
 
-// What the head page says about one map.
-struct ListedMap {
-  explicit ListedMap(std::string_view value)
-      : root(FromBigEndian(value.substr(0, 8))),
-        size(value.size() < 16 ? 0 : FromBigEndian(value.substr(8, 8))),
-        types(value.size() < 16 ? "" : value.substr(16)) {
-    const size_t colon = types.find(':');
-    if (colon == types.npos) return;
-    std::from_chars(types.data() + colon + 1, types.data() + types.size(), value_fields);
-    types = types.substr(0, colon);
-  }
-
-  uint64_t root;
-  size_t size;
-  std::string_view types;
-  uint32_t value_fields = 0;
-};
-
 // Returns the index of the first entry that goes into the second page when `entries` are split in
 // the middle. Returns entries.size() if the entries need not be split.
 size_t MiddleOfFullPage(std::span<const MapPage::Entry> entries) {
@@ -104,6 +86,16 @@ bool IsBeyond(std::string_view found, std::string_view key, MapSearch search) {
 }
 
 }  // namespace
+
+ListedMap::ListedMap(std::string_view value)
+    : root(FromBigEndian(value.substr(0, 8))),
+      size(value.size() < 16 ? 0 : FromBigEndian(value.substr(8, 8))),
+      types(value.size() < 16 ? "" : value.substr(16)) {
+  const size_t colon = types.find(':');
+  if (colon == types.npos) return;
+  std::from_chars(types.data() + colon + 1, types.data() + types.size(), value_fields);
+  types = types.substr(0, colon);
+}
 
 PageTree::PageTree(Rows pages, std::string_view name, std::string_view types)
     : pages_(pages), name_(name), types_(types) {

@@ -34,6 +34,16 @@ namespace troupe {
 // copies a whole page, but each page costs a few hundred bytes of overhead in the store.
 inline constexpr size_t kPageBytes = 4096;
 
+// What the head page says about one map.
+struct ListedMap {
+  explicit ListedMap(std::string_view value);  // Borrows it.
+
+  uint64_t root;
+  size_t size;
+  std::string_view types;
+  uint32_t value_fields = 0;
+};
+
 class PageTree {
  public:
   struct Error {

@@ -1,0 +1,67 @@
+// StoredMaps: reads the StateMaps and DiskMaps of an actor from its stored rows, as a backup has
+// them, without the actor's program.
+//
+// Does no I/O. It keeps the pages that a node keeps while the actor is active, and passes the cold
+// leaves of a DiskMap on as they come. So a map may be larger than the memory.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/actors/rows.h"
+
+namespace troupe {
+
+// A value, or a part of a key, of a map whose types are known only by their code.
+using MapScalar = std::variant<int64_t, uint64_t, double, std::string, absl::Time>;
+
+struct StoredMapEntry {
+  std::string_view map;
+  std::string_view code;  // See state_map_types.h.
+  std::string_view key;
+  std::string_view value;
+
+  // These two throw FAILED for a code that this program does not know.
+  std::vector<MapScalar> DecodeKey() const;  // Has several parts for a std::pair.
+  MapScalar DecodeValue() const;             // Not for a struct.
+  bool has_struct() const;
+};
+
+class StoredMaps {
+ public:
+  // The entries come in no certain order.
+  explicit StoredMaps(std::function<void(const StoredMapEntry&)> take) : take_(std::move(take)) {}
+
+  // Takes the rows of one actor, in the order of their ids. Ignores those of other modules.
+  void Add(uint64_t row_id, std::string_view bytes);
+  // Ends the actor, so that the next may follow. Says what was damaged, by the name of the map. The
+  // name is empty if that concerns the list of the maps.
+  std::map<std::string, std::string> End();
+
+ private:
+  struct Map {
+    std::string name;
+    std::string code;
+    size_t listed_entries = 0;
+    size_t entries = 0;
+  };
+
+  void ReadTrees();
+  void ReadBelow(uint64_t number, int above_level, size_t map);
+  void ReadLeaf(const Row& page, Map& map);
+
+  const std::function<void(const StoredMapEntry&)> take_;
+  std::map<uint64_t, Row> pages_;  // Those that ReadTrees() has not reached yet.
+  std::vector<Map> maps_;
+  std::map<uint64_t, size_t> cold_leaves_;  // The index of the map that expects each.
+  bool has_bad_head_ = false;
+};
+
+}  // namespace troupe
