@@ -126,6 +126,7 @@ struct BackupManifest {
   blobOffsets @7 :List(UInt64);  # Where each begins in this file. Empty if they have their own files.
   restoration @8 :Data;  # Of its cluster, from format level 2 on. Says whether that is a copy.
   lacks @9 :Text;  # Empty if the backup is whole. Otherwise what it lacks, or may lack.
+  schemas @10 :List(Data);  # A TypeSchema (actors/schemas.capnp) for each type whose actors it has.
 
   struct Shard $Codec.type("Manifest::Shard") {
     shard @0 :UInt32 $Codec.byHand;

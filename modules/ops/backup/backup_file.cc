@@ -44,6 +44,7 @@ Manifest DecodeManifest(std::string_view bytes) {
   KJ_REQUIRE(restoration.has_value(), "the manifest of the backup is malformed");
   out.info.restoration = *restoration;
   out.info.lacks = in.getLacks().cStr();
+  for (const auto schema : in.getSchemas()) out.info.schemas.push_back(TextOf(schema));
   for (const uint64_t offset : in.getBlobOffsets()) out.blobs.offsets.push_back(offset);
   for (const auto type : in.getTypes())
     out.info.types.push_back(codec::ReadOrThrow<HostedType>(type));
@@ -87,6 +88,8 @@ std::string Manifest::Encode() const {
   if (!info.lacks.empty()) out->setLacks(info.lacks.c_str());
   if (info.restoration != Restoration()) out->setRestoration(DataOf(info.restoration.Encode()));
   out->setBlobOffsets(kj::arrayPtr(blobs.offsets.data(), blobs.offsets.size()));
+  auto schemas = out->initSchemas(static_cast<unsigned>(info.schemas.size()));
+  for (unsigned i = 0; i < schemas.size(); ++i) schemas.set(i, DataOf(info.schemas[i]));
   auto types = out->initTypes(static_cast<unsigned>(info.types.size()));
   for (unsigned i = 0; i < types.size(); ++i) Write(info.types[i], types[i]);
   auto list = out->initShards(static_cast<unsigned>(shards.size()));

@@ -25,9 +25,7 @@ constexpr size_t kReceivedAtOnce = 1 << 20;
 kj::AutoCloseFd CopyToTemporaryFile(int input, const std::string& name,
                                     const std::string& directory,
                                     const std::function<void(uint64_t)>& on_bytes) {
-  std::string path = directory + "/troupe-backup-XXXXXX";
-  kj::AutoCloseFd file(mkostemp(path.data(), O_CLOEXEC));
-  if (file.get() < 0 || unlink(path.c_str()) != 0) ThrowNoTemporaryFile(directory);
+  kj::AutoCloseFd file = NamelessFileIn(directory);
   std::string buffer(kReceivedAtOnce, '\0');
   for (uint64_t bytes = 0;;) {
     on_bytes(bytes);
@@ -66,6 +64,13 @@ kj::Promise<void> BackupStream::Finish(BackupInfo info, StoredBlobs blobs) {
     if (fsync(pipe_->get()) != 0 && errno != EINVAL && errno != EROFS) ThrowUnwritable(name_);
     *pipe_ = nullptr;
   });
+}
+
+kj::AutoCloseFd NamelessFileIn(const std::string& directory) {
+  std::string path = directory + "/troupe-backup-XXXXXX";
+  kj::AutoCloseFd file(mkostemp(path.data(), O_CLOEXEC));
+  if (file.get() < 0 || unlink(path.c_str()) != 0) ThrowNoTemporaryFile(directory);
+  return file;
 }
 
 std::string DefaultDirectoryForBackups() {

@@ -43,6 +43,8 @@ class BackupStream final : public BackupEncoder {
 // Blocks, and throws FAILED.
 BackupOnDisk ReceiveBackup(int input, const std::string& name, const std::string& directory,
                            const std::function<void(uint64_t)>& on_bytes);
+// Returns a file for a temporary backup, which vanishes when it is closed. Throws FAILED.
+kj::AutoCloseFd NamelessFileIn(const std::string& directory);
 // Returns TMPDIR, or else /var/tmp, because /tmp is often in memory.
 std::string DefaultDirectoryForBackups();
 

@@ -25,6 +25,9 @@ struct BackupInfo {
   Restoration restoration = {};               // Likewise.
   // Empty if the backup is whole. Otherwise a text such as "it lacks the actors of 3 lost shards".
   std::string lacks = {};
+  // The encoded schemas of its types, for programs that read it without a cluster. A backup of
+  // 1.0.0-rc.1 has none.
+  std::vector<std::string> schemas = {};
 };
 
 struct StoredBackup {
