@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <algorithm>
 
 #include <cstdlib>
 #include <cstring>
@@ -19,6 +20,7 @@
 #include "release_command.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/http/json/json_calls.h"
 #include "troupe/ops/backup/backup_directory.h"
 #include "troupe/ops/backup/backup_stream.h"
 #include "troupe/ops/backup/cluster_export.h"
@@ -103,35 +105,20 @@ void Verify(const BackupOnDisk& stored, const BlobSupport& support, Progress& pr
 
 // ---- Backing up
 
-struct Exported {
-  BackupInfo info;
-  uint64_t actors = 0;
-};
-
 Exported Export(Connection& connection, ExportOptions options, BackupSink& sink, BlobCopier& blobs,
                 Progress& progress) {
-  Exported out;
-  options.before_cut = [&] {
-    progress.Begin("copying actors");
-    return blobs.Hold().AsPromise();
-  };
+  options.before_cut = [&blobs] { return blobs.Hold().AsPromise(); };
   options.after_actors = [&blobs] { return blobs.Copy().AsPromise(); };
-  options.on_progress = [&](const ExportProgress& now) {
-    out.actors = now.actors;
-    progress.Set(absl::StrCat(now.shards_copied, " of ", now.shards, " shards, ", now.actors,
-                              " actors, ", Megabytes(now.bytes)));
-  };
-  options.on_retry = [&progress](const std::string& why) {
-    progress.Begin("waiting for a calm cluster, to begin again", Printable(why));
-  };
-  ClusterExport exporting(connection.client, sink, std::move(options));
-  out.info = exporting.Run().Wait(connection.wait_scope());
-  progress.End();
+  Exported out = ExportActors(connection, std::move(options), sink, progress);
+  for (const auto& schema : FetchSchemas(connection)) {
+    if (!out.left_out.contains(schema->id()))
+      out.info.schemas.emplace_back(schema->encoded().bytes());
+  }
   if (const std::string lacks = blobs.lacks(); !lacks.empty())
     absl::StrAppend(&out.info.lacks, out.info.lacks.empty() ? "" : "; ", lacks);
   std::vector<std::string> left_out;
   for (const HostedType& type : ClientAccess(connection.client).map()->types) {
-    if (exporting.left_out().contains(type.id)) left_out.push_back(type.name);
+    if (out.left_out.contains(type.id)) left_out.push_back(type.name);
   }
   if (!left_out.empty()) {
     std::cerr << "left out the memory-only types " << Printable(absl::StrJoin(left_out, ", "))
@@ -225,7 +212,8 @@ int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
   const std::string name = uploads ? request.pipe_to.front() : "the standard output";
   stream.emplace(ClientAccess(connection.client).host(), kj::mv(pipe), "to " + name);
   const auto blobs = support.CopierTo(*stream, connection.client, progress);
-  const auto [info, actors] = Export(connection, request.options, *stream, *blobs, progress);
+  const auto [info, actors, left_out] =
+      Export(connection, request.options, *stream, *blobs, progress);
   progress.Begin("waiting for " + name);
   stream->Finish(info, blobs->copied()).wait(connection.wait_scope());
   if (upload != nullptr) {
@@ -523,6 +511,53 @@ int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& sup
 }
 
 }  // namespace
+
+Exported ExportActors(Connection& connection, ExportOptions options, BackupSink& sink,
+                      Progress& progress) {
+  Exported out;
+  options.before_cut = [&progress, first = std::move(options.before_cut)] {
+    progress.Begin("copying actors");
+    return first();
+  };
+  options.on_progress = [&](const ExportProgress& now) {
+    out.actors = now.actors;
+    progress.Set(absl::StrCat(now.shards_copied, " of ", now.shards, " shards, ", now.actors,
+                              " actors, ", Megabytes(now.bytes)),
+                 now.shards_copied, now.shards);
+  };
+  options.on_retry = [&progress](const std::string& why) {
+    progress.Begin("waiting for a calm cluster, to begin again", Printable(why));
+  };
+  ClusterExport exporting(connection.client, sink, std::move(options));
+  out.info = exporting.Run().Wait(connection.wait_scope());
+  out.left_out = exporting.left_out();
+  progress.End();
+  return out;
+}
+
+std::vector<std::shared_ptr<const TypeSchema>> FetchSchemas(Connection& connection) {
+  Client& client = connection.client;
+  const SharedMap map = ClientAccess(client).map();
+  JsonCalls calls(
+      ClientAccess(client).Origin(), [&client] { return ClientAccess(client).map(); }, nullptr);
+  std::vector<std::shared_ptr<const TypeSchema>> schemas;
+  kj::Vector<kj::Promise<void>> asked;
+  for (const HostedType& type : map->types) {
+    const auto hosts = [&type](const NodeEntry& node) {
+      return std::ranges::binary_search(node.types, type.id);
+    };
+    if (std::ranges::none_of(map->nodes, hosts)) continue;
+    const auto warn = [&type](kj::Exception&& error) {
+      PrintError(absl::StrCat("warning: no node has sent the schema of ", type.name,
+                              ", so it has no table in SQL: ", Words(error)));
+    };
+    asked.add(calls.SchemaOf(type.id).then([&schemas](auto&& schema) { schemas.push_back(schema); },
+                                           warn));
+  }
+  kj::joinPromises(asked.releaseAsArray()).wait(connection.wait_scope());
+  std::ranges::sort(schemas, {}, [](const auto& one) { return std::pair(one->name(), one->id()); });
+  return schemas;
+}
 
 int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
                      const BlobSupport& support, const WorkReaders& readers) {

@@ -19,21 +19,32 @@ namespace troupe {
 
 class Progress {
  public:
-  Progress();
+  enum class Style : uint8_t {
+    kLines,
+    // For a command whose result is what counts: one line with a bar, which vanishes at the end. It
+    // appears only on a terminal, and not for a short step.
+    kBar,
+  };
+  explicit Progress(Style style = Style::kLines);
   ~Progress();
 
   void Begin(std::string step, std::string figures = "");
-  void Set(std::string figures);
+  void Set(std::string figures, size_t done = 0, size_t all = 0);  // The numbers are for the bar.
   void End();  // Nothing is shown until the next step begins.
 
  private:
-  void Print() const;  // The caller holds the lock.
+  // The caller holds the lock.
+  void Print();
+  void EraseBar();
 
+  const Style style_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   std::mutex mutex_;
   std::condition_variable ending_;
   bool ended_ = false;
   std::string step_, figures_;
+  size_t done_ = 0, all_ = 0;
+  bool shows_bar_ = false;
   std::thread thread_;  // Must stay last: it uses the other members.
 };
 
