@@ -16,6 +16,7 @@
 #include "blob_support.h"
 #include "call_command.h"
 #include "connection.h"
+#include "troupe/ops/backup/settled_backup.h"
 #include "troupe/ops/backup/waiting_work.h"
 #include "troupe/queries/queries.h"
 
@@ -49,7 +50,8 @@ struct ModuleCommands {
   // Branches for the `case` statement that completes arguments in a shell (completion.cc).
   std::string completion;
   std::unique_ptr<BlobSupport> blobs = RefuseBlobs();
-  WorkReaders work_readers;  // For what `troupe restore` says will happen.
+  WorkReaders work_readers;          // For what `troupe restore` says will happen.
+  SavepointJudges savepoint_judges;  // For `troupe sql`.
   // Runs `troupe actors workflows`, and returns the exit code. Null without the module `workflows`.
   std::function<int(Connection&, const CallCommand&, const WorkflowListing&)> print_workflows;
 };
@@ -57,6 +59,8 @@ struct ModuleCommands {
 // Each of these is defined in the folder command/ of its module.
 void AddComputeCommands(ModuleCommands& modules);
 void AddRemindersCommands(ModuleCommands& modules);
+void AddSqlCommands(ModuleCommands& modules);  // After the modules that add savepoint_judges.
+void AddTransactionsCommands(ModuleCommands& modules);
 void AddWorkflowsCommands(ModuleCommands& modules);
 void AddCompensateCommand(ModuleCommands& modules);   // Of the module `workflows`, too.
 void AddWorkflowsOfBackups(ModuleCommands& modules);  // Likewise.

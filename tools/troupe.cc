@@ -58,7 +58,7 @@ struct OptionalCommand {
 constexpr OptionalCommand kOptionalCommands[] = {
     {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
     {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
-    {"workflows", "workflows"}, {"markers", "workflows"}};
+    {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -81,6 +81,7 @@ constexpr const char* kCommands = R"(
                            counts them
 {actors workflows}
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
+{sql}
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another
@@ -394,6 +395,12 @@ ModuleCommands CommandsOfBuiltModules() {
 #endif
 #ifdef TROUPE_HAS_REMINDERS
   AddRemindersCommands(modules);
+#endif
+#ifdef TROUPE_HAS_TRANSACTIONS
+  AddTransactionsCommands(modules);
+#endif
+#ifdef TROUPE_HAS_SQL
+  AddSqlCommands(modules);
 #endif
 #ifdef TROUPE_HAS_WORKFLOWS
   AddWorkflowsOfBackups(modules);

@@ -16,6 +16,7 @@ esac
 # Static libraries do not name the libraries that they need, unlike shared ones.
 needed=(-lssl -lcrypto -ldl -lpthread)
 [[ $* != *rocksdb* ]] || needed+=(-lsnappy -llz4 -lzstd -lbz2)
+[[ $* != *libedit* ]] || needed+=(-ltinfo -lbsd -lmd)
 [[ $* != *rocksdb* && $* != *kj-http* ]] || needed+=(-lz)
 
 command=() libraries=() folders=() missing=()

@@ -1,0 +1,3 @@
+troupe_cluster_tests(sql ops_test_helpers troupe_sql_commands troupe_transactions_commands)
+troupe_schema(sql_tests stall.capnp)
+troupe_script_test(sql_command_test command_test.sh troupe troupe-leaderboard)
