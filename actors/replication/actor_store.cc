@@ -33,10 +33,6 @@ size_t BytesOf(const StoredActor& actor) { return SizeOfRow(actor.state) + actor
   return state_fits && books_fit ? kApplied : kWrongBase;
 }
 
-[[gnu::noinline]] void PatchState(std::string_view patch, Row& state) {
-  state = std::make_shared<std::string>(ApplyPatch(*state, patch));
-}
-
 [[gnu::always_inline]] inline void ChangeState(const ActorUpdate& update, StoredActor& held) {
   if (update.state_form == StateForm::kSame) return;
   if (update.state_form == StateForm::kPatch) {

@@ -7,7 +7,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kLogEntryBytes = 16;  // About what an entry costs beside its updates.
-// A start copies the whole state for each patch in the log. So the cost of a patch includes this
+// A start may move the whole state for each patch in the log. So the cost of a patch includes this
 // fraction of the state, and so many patches cost as much as a new image.
 constexpr size_t kLoggedPatchesMax = 256;
 

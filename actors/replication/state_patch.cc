@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <memory>
+#include <span>
+#include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/varint.h"
 
@@ -89,7 +93,92 @@ size_t CountEqualBefore(const char* a, const char* b, size_t most) {
   return equal;
 }
 
+// The deleter of a state that PatchState() has made. Unlike others, its string is not const.
+struct ResizableState {
+  void operator()(const std::string* state) const { delete state; }
+};
+
+// Returns true if the pieces copy from ever later places, as they do after most changes.
+bool AreInOrder(std::span<const PatchPiece> pieces) {
+  size_t source = 0;
+  for (const PatchPiece& piece : pieces) {
+    if (piece.copied == 0) continue;
+    if (piece.from < source) return false;
+    source = piece.from + piece.copied;
+  }
+  return true;
+}
+
+// Applies pieces that are in order. `state` has room for the old bytes, and for the new ones. No
+// move overwrites what another still needs, because each one goes toward those that are done.
+void MovePieces(std::span<const PatchPiece> pieces, char* state) {
+  size_t at = 0;
+  for (const PatchPiece& piece : pieces) {
+    at += piece.added.size();
+    if (at < piece.from) std::memmove(state + at, state + piece.from, piece.copied);
+    at += piece.copied;
+  }
+  for (auto piece = pieces.rbegin(); piece != pieces.rend(); ++piece) {
+    at -= piece->copied;
+    if (at > piece->from) std::memmove(state + at, state + piece->from, piece->copied);
+    at -= piece->added.size();
+  }
+  for (const PatchPiece& piece : pieces) {
+    piece.added.copy(state + at, piece.added.size());
+    at += piece.added.size() + piece.copied;
+  }
+}
+
+void AppendPatched(std::string_view before, std::string_view patch, size_t spare_bytes,
+                   std::string& out) {
+  VarintReader in(patch);
+  out.reserve(in.Number() + spare_bytes);
+  while (!in.rest().empty()) {
+    const PatchPiece piece = TakePatchPiece(in);
+    out += piece.added;
+    out += before.substr(piece.from, piece.copied);
+  }
+}
+
 }  // namespace
+
+void TrimEqualEnds(std::string_view& a, std::string_view& b) {
+  const size_t head = CountEqual(a.data(), b.data(), std::min(a.size(), b.size()));
+  a.remove_prefix(head);
+  b.remove_prefix(head);
+  const size_t tail =
+      CountEqualBefore(a.data() + a.size(), b.data() + b.size(), std::min(a.size(), b.size()));
+  a.remove_suffix(tail);
+  b.remove_suffix(tail);
+}
+
+void PatchBuilder::Splice(std::string_view removed, std::string_view added) {
+  if (removed.empty() && added.empty()) return;
+  const auto at = static_cast<size_t>(removed.data() - before_.data());
+  splices_.push_back({at, removed.size(), added_.size(), added.size()});
+  added_ += added;
+  after_bytes_ += added.size() - removed.size();
+}
+
+std::optional<std::string> PatchBuilder::Finish() {
+  std::ranges::stable_sort(
+      splices_, {}, [](const Entry& splice) { return std::pair(splice.at, splice.removed_bytes); });
+  char size[kVarintBytesMax];
+  std::string patch(size, PutVarint(size, after_bytes_));
+  std::string added;  // Since the last piece.
+  size_t source = 0;
+  for (const Entry& splice : splices_) {
+    if (splice.at < source) return std::nullopt;
+    if (splice.at > source) {
+      AppendPiece({added, source, splice.at - source}, patch);
+      added.clear();
+    }
+    added.append(added_, splice.added_at, splice.added_bytes);
+    source = splice.at + splice.removed_bytes;
+  }
+  AppendPiece({added, source, before_.size() - source}, patch);
+  return patch;
+}
 
 std::optional<std::string> MakePatch(std::string_view before, std::string_view after) {
   constexpr size_t kShortChangeBytes = 32;
@@ -154,16 +243,41 @@ bool PatchFits(size_t before_bytes, std::string_view patch) {
   return in.ok() && added + copied == after_bytes && after_bytes <= kStateBytesMax;
 }
 
+size_t SizeAfterPatch(std::string_view patch) { return VarintReader(patch).Number(); }
+
 std::string ApplyPatch(std::string_view before, std::string_view patch) {
-  VarintReader in(patch);
   std::string out;
-  out.reserve(in.Number());
-  while (!in.rest().empty()) {
-    const PatchPiece piece = TakePatchPiece(in);
-    out += piece.added;
-    out += before.substr(piece.from, piece.copied);
-  }
+  AppendPatched(before, patch, 0, out);
   return out;
+}
+
+[[gnu::noinline]] void PatchState(std::string_view patch, Row& state) {
+  constexpr size_t kResizableBytesMin = 16 << 10;  // Copying less costs little.
+  VarintReader in(patch);
+  const size_t size = in.Number();
+  const size_t spare_bytes = size / 16;
+  const bool has_room = size == state->size() ||
+                        (std::get_deleter<ResizableState>(state) != nullptr &&
+                         size <= state->capacity() && state->capacity() <= size + 2 * spare_bytes);
+  // A short string has its bytes inside the constant string object.
+  if (has_room && state.use_count() == 1 && size > std::string().capacity()) {
+    absl::InlinedVector<PatchPiece, 8> pieces;
+    while (!in.rest().empty()) pieces.push_back(TakePatchPiece(in));
+    if (AreInOrder(pieces)) {
+      auto& bytes = const_cast<std::string&>(*state);
+      if (size > bytes.size()) bytes.resize(size);
+      MovePieces(pieces, bytes.data());
+      if (size < bytes.size()) bytes.resize(size);
+      return;
+    }
+  }
+  if (size == state->size() || size < kResizableBytesMin) {
+    state = std::make_shared<std::string>(ApplyPatch(*state, patch));
+    return;
+  }
+  auto resizable = std::make_unique<std::string>();
+  AppendPatched(*state, patch, spare_bytes, *resizable);
+  state = Row(resizable.release(), ResizableState());
 }
 
 }  // namespace troupe

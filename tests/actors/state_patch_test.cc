@@ -45,6 +45,31 @@ TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
   EXPECT_EQ(patches, 1000);
 }
 
+TEST(StatePatch, ChangesTheBytesInPlaceOnlyIfNobodyElseHoldsThem) {
+  Random random(1);
+  std::string expected = NoiseOf(random, 40'000);
+  Row state = std::make_shared<const std::string>(expected);
+  int in_place = 0;
+  for (int i = 0; i < 500; ++i) {
+    const std::string before = expected;
+    PatchBuilder patch(before);
+    for (size_t end = before.size(); end > 1000; end -= 200) {
+      end = random.Below(end - 400) + 200;
+      const size_t removed = random.Below(100);
+      const std::string added = NoiseOf(random, random.Below(100));
+      patch.Splice(std::string_view(before).substr(end, removed), added);
+      expected.replace(end, removed, added);
+    }
+    const Row holder = i % 10 == 0 ? state : nullptr;
+    const char* const address = state->data();
+    PatchState(patch.Finish().value(), state);
+    ASSERT_TRUE(*state == expected) << i;
+    ASSERT_TRUE(holder == nullptr || *holder == before) << i;
+    in_place += state->data() == address ? 1 : 0;
+  }
+  EXPECT_GT(in_place, 400);
+}
+
 TEST(StatePatch, FitsWhateverBytesRepeatInTheStates) {
   Random random(1);
   const std::string parts[] = {std::string(40, '\0'), NoiseOf(random, 90), NoiseOf(random, 17),
