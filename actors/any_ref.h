@@ -34,6 +34,10 @@
 
 namespace troupe {
 
+namespace form {
+struct Ref;
+}
+
 class AnyRef {
  public:
   AnyRef() = default;
@@ -73,6 +77,7 @@ class AnyRef {
 
  private:
   friend class OutCall;
+  friend struct form::Ref;
   template <typename>
   friend class Started;
   kj::Own<CallOrigin> origin_;

@@ -1,8 +1,8 @@
 // Map and Set: the C++ types of Troupe.Map and Troupe.Set in a schema (docs/guide/schemas.md).
 //
 // They are std::map and std::set. Their order does not depend on the process, as that of a hash
-// table does, so equal states are saved as equal bytes, and a replay repeats a loop exactly. If the
-// keys are std::string, find(), contains() and lower_bound() also take a std::string_view.
+// table does, so entries keep their places in the saved state, and a replay repeats a loop exactly.
+// If the keys are std::string, find(), contains() and lower_bound() also take a std::string_view.
 #pragma once
 
 #include <functional>

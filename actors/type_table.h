@@ -28,6 +28,7 @@
 #include "troupe/actors/provided.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/actors/schemas/schema_outline.h"
+#include "troupe/actors/stored_form.h"
 #include "troupe/actors/stored_structs.h"
 
 namespace troupe {
@@ -77,6 +78,8 @@ struct ActorType {
   const NodeExtensions* extensions = nullptr;  // The extensions of the node.
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
+  // Finds the `state_` of an object. Null if the class saves its state by itself.
+  form::Part (*plain_state)(const ActorHooks&) = nullptr;
   StoredStructs stored;
   std::vector<ProvidedType> uses;  // Those that the class declares.
   std::vector<MethodError> errors;
@@ -133,6 +136,8 @@ class TypeTable {
     type.deactivates = HasOwnOnDeactivate<ActorClass>;
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
     if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
+    if constexpr (InheritsSave<ActorClass> && requires { typename Interface::Actor::StateForm_; })
+      type.plain_state = &form::PlainStateOf<ActorClass>;
     type.stored = std::move(stored);
     if constexpr (requires { &ActorClass::Declare; }) {
       Declarations declared;

@@ -140,7 +140,7 @@ void Activation::NoteArrival() {
 }
 
 void Activation::DeliverAskState(kj::Own<InboundCall> call) {
-  const auto& state = tentative() ? kept_.savepoint->state : kept_.state;
+  const auto& state = tentative() ? kept_.savepoint->state : kept_.state.bytes();
   Payload out = state->empty() ? EmptyResults() : Payload::Own(CopyWords(*state));
   // Send the answer only when all in-sync replicas have this state. Otherwise a failover could undo
   // changes that the caller has already seen.
@@ -449,7 +449,7 @@ bool Activation::MakeReady() {
 }
 
 bool Activation::HasTentativeChanges() const {
-  return !kept_.savepoint->changed.empty() || *kept_.savepoint->state != *kept_.state;
+  return !kept_.savepoint->changed.empty() || *kept_.savepoint->state != *kept_.state.bytes();
 }
 
 void Activation::BeginObject() {
@@ -552,7 +552,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   if (header.claim != nullptr) BeginTentative(header);
   turn_->call->NoteBegin();
   auto refusal = WhyTurnIsPutOff(self_, kept_);
-  if (header.claim != nullptr && refusal == nullptr && kept_.state->empty() &&
+  if (header.claim != nullptr && refusal == nullptr && kept_.state.empty() &&
       self_.InfoOf(*turn_->call).read_only) {
     // A read in a transaction is a changing turn, because it takes a lock. It must not store a new
     // actor, so compare the state afterwards with that of the fresh object.
@@ -685,7 +685,7 @@ void Activation::StartOwn(TurnKind kind, Id128 id, kj::Function<kj::Promise<void
     // A new object may encode to a non-empty state although nothing has changed. Keep
     // this encoding, and compare the state with it after the turn. So a turn that
     // changes nothing saves nothing.
-    if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
+    if (turn_->kind == TurnKind::kActivate || kept_.state.empty()) {
       turn_->state_before = object_.Encode();
     }
     return turn_->tasks.Run(turn_->work);
@@ -777,7 +777,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 // Erases the actor in a turn that runs none of its code (P6.30). The call that asks for this waits
 // among the calls for parts, which run between turns, and not while the actor has a savepoint.
 bool Activation::Erase() {
-  const bool had_state = !kept_.state->empty();
+  const bool had_state = !kept_.state.empty();
   DropObject();
   BeginOwnTurn(TurnKind::kErase, place::kEnd, kept_.OwnTurnId(), {});
   turn_->erases = true;
@@ -909,7 +909,7 @@ inline kj::Maybe<kj::Exception> Activation::KeepChanges() {
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kGoOn)) return kj::mv(*e);
   }
   if (!turn_->erases) {
-    return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state,
+    return object_.Save(turn_->state_before ? &*turn_->state_before : nullptr,
                         [this](int64_t growth_bytes) { CheckGrowth(self_, kept_, growth_bytes); });
   }
   // Only an erasure from outside takes the dead letters, which the actor's code cannot see.

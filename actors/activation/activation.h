@@ -85,7 +85,7 @@ class Activation final : private ActorTurns,
   const ActorId& id() const { return self_.id; }
   const ActorType& type() const { return self_.type; }
   CallTimes& times() const { return self_.times; }
-  bool stateless() const { return kept_.state->empty(); }  // No state has been saved yet.
+  bool stateless() const { return kept_.state.empty(); }  // No state has been saved yet.
   bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   bool idle() const;  // Nothing runs, and nothing waits to run.
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/any.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/state_editor.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/activation/too_new.h"
 #include "troupe/actors/activation/turn_memory.h"
@@ -95,9 +96,9 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
   return kj::runCatchingExceptions([&] {
     auto fresh = self_.type.make();
     fresh->Attach(context);
-    if (!kept_.state->empty()) {
-      self_.worker.memory().OnTaken(kept_.state->size());
-      IncomingMessage state(Payload::Own(CopyWords(*kept_.state)), kj::mv(refs));
+    if (!kept_.state.empty()) {
+      self_.worker.memory().OnTaken(kept_.state.size());
+      IncomingMessage state(Payload::Own(CopyWords(*kept_.state.bytes())), kj::mv(refs));
       const UnknownFields* unknown = self_.worker.unknown_fields.Of(self_.type, self_.worker.map());
       why_too_new = WhyTooNew(state, unknown);
       if (!why_too_new.empty()) return;
@@ -121,6 +122,7 @@ std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* 
 void ActorObject::Drop() {
   ready_ = false;
   kept_fields_ = nullptr;
+  editor_ = nullptr;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -135,8 +137,13 @@ void ActorObject::Drop() {
   });
 }
 
+inline UserCode ActorObject::SavingCode() const {
+  return kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave);
+}
+
 [[gnu::flatten]] Payload ActorObject::Encode(OutgoingMessage& message) const {
-  const UserCode::Scope scope(kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave));
+  const UserCode code = SavingCode();
+  const UserCode::Scope scope(code);
   kept_fields_ == nullptr ? actor_->SaveState(message) : kept_fields_->SaveWith(*actor_, message);
   return message.Borrow(self_.type.options.state_version);
 }
@@ -146,19 +153,14 @@ std::string ActorObject::Encode() const {
   return std::string(Encode(message).bytes());
 }
 
-inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
-  OutgoingMessage message;
-  const Payload encoded = Encode(message);
-  const std::string_view bytes = encoded.bytes();
-  // An actor with rows always gets a stored state, even if Save() writes nothing.
-  // Otherwise the state_version with which the rows were written would not be stored. But
-  // the rows that a part writes in its own turn do not depend on that, and may soon be gone.
+// Throws unless the actor may grow as the turn has made it. Then saves the rows.
+[[gnu::always_inline]] inline void ActorObject::SaveBesideState(size_t state_bytes,
+                                                                int64_t state_growth, bool is_new,
+                                                                Admit admit) {
   const bool with_rows = kept_.has_unsaved_rows();
-  const std::string& old = with_rows && !AreOfPartAlone(kept_) ? *kept_.state : before;
   WorkerMemory& memory = self_.worker.memory();
-  memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
-  const int64_t growth =
-      std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
+  memory.OnTaken(state_bytes + (with_rows ? kept_.rows->unsaved().bytes() : 0));
+  const int64_t growth = state_growth + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
   const bool has_caller = kept_.open() && !kept_.turn->metadata.empty();
   if (has_caller)
     CheckStorageQuota(self_, kept_, growth + static_cast<int64_t>(GrowthByLetters(*kept_.turn)));
@@ -168,8 +170,8 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   // turns must not grow without a limit, so count this growth toward the pace of copies. It takes
   // memory four times: in the object, in the store, and in the frames for two followers.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
-  if (bytes.size() > kStateBytesMax) {
-    Throw(Failed(absl::StrCat("the state of ", self_.Name(), " would be ", bytes.size(),
+  if (state_bytes > kStateBytesMax) {
+    Throw(Failed(absl::StrCat("the state of ", self_.Name(), " would be ", state_bytes,
                               " bytes; at most ", kStateBytesMax,
                               " can be kept, so the turn has been undone")));
   }
@@ -177,13 +179,66 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   // A tentative turn gets no credit for the bytes that it frees, because it may be undone.
   const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
   if (counts && has_caller)
-    ChargeStorageQuota(self_, kept_.turn->metadata, growth + (old.empty() ? kNewActorBytes : 0));
-  if (bytes == old) return;
-  Overwrite(kept_.state, bytes);
+    ChargeStorageQuota(self_, kept_.turn->metadata, growth + (is_new ? kNewActorBytes : 0));
+}
+
+// Saves a large `state_` by what has changed. Returns false if its Write() has to save it.
+bool ActorObject::SaveByEditor(Admit admit) {
+  if (self_.type.plain_state == nullptr || kept_fields_ != nullptr) return false;
+  if (editor_ == nullptr) editor_ = std::make_unique<StateEditor>();
+  const form::Part value = self_.type.plain_state(*actor_);
+  if (value.show == nullptr || !editor_->TakesTurn()) return false;
+
+  SavedState& saved = kept_.state;
+  const auto used_bytes = static_cast<int64_t>(kept_.UsedStateBytes());
+  const uint32_t version = self_.type.options.state_version;
+  std::optional<StateEdit> edit;
+  std::optional<std::string> whole;
+  {
+    const UserCode code = SavingCode();
+    const UserCode::Scope scope(code);
+    edit = editor_->Edit(value, version, *saved.base(), saved.base_garbage_bytes());
+    if (!edit) whole = editor_->Encode(value, version, saved.size());
+  }
+  if (edit) {
+    const size_t size = saved.SizeWith(edit->patch);
+    SaveBesideState(size, static_cast<int64_t>(size - edit->garbage_bytes) - used_bytes, false,
+                    admit);
+    if (edit->patch == saved.patch()) return true;
+    saved.Edit(std::move(*edit));
+  } else if (whole) {
+    SaveBesideState(whole->size(), std::ssize(*whole) - used_bytes, false, admit);
+    if (*whole == *saved.bytes()) return true;
+    saved.Set(std::make_shared<const std::string>(std::move(*whole)));
+    saved.SetGarbage(0);
+  } else {
+    return false;
+  }
+  kept_.state_changed = true;
+  return true;
+}
+
+inline void ActorObject::SaveOrThrow(const std::string* before, Admit admit) {
+  // An actor with rows always gets a stored state, even if Save() writes nothing.
+  // Otherwise the state_version with which the rows were written would not be stored. But
+  // the rows that a part writes in its own turn do not depend on that, and may soon be gone.
+  if (kept_.has_unsaved_rows() && !AreOfPartAlone(kept_)) before = nullptr;
+  if (before == nullptr && kept_.state.base()->size() >= kEditedStateBytesMin &&
+      SaveByEditor(admit))
+    return;
+  OutgoingMessage message;
+  const Payload encoded = Encode(message);
+  const std::string_view bytes = encoded.bytes();
+  const size_t old_bytes = before != nullptr ? before->size() : kept_.UsedStateBytes();
+  SaveBesideState(bytes.size(), std::ssize(bytes) - static_cast<int64_t>(old_bytes), old_bytes == 0,
+                  admit);
+  if (bytes == (before != nullptr ? *before : *kept_.state.bytes())) return;
+  kept_.state.Set(bytes);
+  if (editor_ != nullptr) kept_.state.SetGarbage(0);  // So the next turn need not count it.
   kept_.state_changed = true;
 }
 
-kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admit) {
+kj::Maybe<kj::Exception> ActorObject::Save(const std::string* before, Admit admit) {
   try {
     SaveOrThrow(before, admit);
   } catch (...) {

@@ -18,6 +18,7 @@
 
 namespace troupe {
 
+class StateEditor;
 class UnknownFields;
 
 class ActorObject {
@@ -50,21 +51,25 @@ class ActorObject {
   kj::Promise<void> Dispatch(const UserCode& code, const CallHeader& call, MethodContext& context);
 
   std::string Encode() const;  // Returns the object's present state, without saving it.
-  // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
-  // the changes of the actor's rows. Returns an error, and saves nothing, if the state is too
-  // large, or if the actor's Save() or `admit` throws. `admit` gets the number of bytes by which
-  // the actor would grow. It is asked only while the memory or disk of some node is nearly full.
+  // Puts the object's state into KeptState if it differs from `before`, which is a result of
+  // Encode(), or null for the saved state. Also saves the changes of the actor's rows. Returns an
+  // error, and saves nothing, if the state is too large, or if the actor's Save() or `admit`
+  // throws. `admit` gets the number of bytes by which the actor would grow. It is asked only while
+  // the memory or disk of some node is nearly full.
   using Admit = absl::FunctionRef<void(int64_t growth_bytes)>;
-  kj::Maybe<kj::Exception> Save(const std::string& before, Admit admit);
-  kj::Maybe<kj::Exception> Save(const std::string& before) {
-    return Save(before, [](int64_t) {});
+  kj::Maybe<kj::Exception> Save(const std::string* before, Admit admit);
+  kj::Maybe<kj::Exception> Save() {
+    return Save(nullptr, [](int64_t) {});
   }
 
  private:
   class KeptFields;
 
   std::string WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const;
-  void SaveOrThrow(const std::string& before, Admit admit);
+  void SaveOrThrow(const std::string* before, Admit admit);
+  bool SaveByEditor(Admit admit);
+  void SaveBesideState(size_t state_bytes, int64_t state_growth, bool is_new, Admit admit);
+  UserCode SavingCode() const;
   Payload Encode(OutgoingMessage& message) const;
 
   ActorSelf& self_;
@@ -73,6 +78,7 @@ class ActorObject {
   uint64_t restarts_due_ = 0;
   kj::Own<ActorBase> actor_;
   std::unique_ptr<KeptFields> kept_fields_;  // Null unless the loaded state had unknown fields.
+  std::unique_ptr<StateEditor> editor_;      // Null until the state is large.
 };
 
 }  // namespace troupe

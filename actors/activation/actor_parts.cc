@@ -441,7 +441,7 @@ void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
   // A second savepoint would make the changes since the first one final.
   TROUPE_INVARIANT(kept.savepoint == nullptr && kept.open(), Name());
   kept.savepoint = std::make_unique<Savepoint>(
-      Savepoint{claim.table, claim.id, std::move(note), kept.turn->number, kept.state});
+      Savepoint{claim.table, claim.id, std::move(note), kept.turn->number, kept.state.bytes()});
   holder_ = &HolderOf(claim);
   kept.savepoint->Write(kept.Rows());
   kept.rows->Save();  // The savepoint stays even if the turn fails.
@@ -455,7 +455,7 @@ void ActorParts::Release() {
 
 void ActorParts::RollBack() {
   const Savepoint& savepoint = *kept.savepoint;
-  kept.state = savepoint.state;
+  kept.state.Set(savepoint.state);
   kept.state_changed = true;
   savepoint.PutRowsBack(kept.Rows());
   EndSavepoint();

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/state_editor.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/calls/limits.h"
@@ -91,10 +92,10 @@ std::optional<Congestion::Place> FindCongestion(const ActorSelf& from, const Act
 
 }  // namespace
 
-KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string>()), self_(self) {}
+KeptState::KeptState(ActorSelf& self) : self_(self) {}
 
 void KeptState::Load(const StoredActor& stored) {
-  state = stored.state;
+  state.Set(stored.state);
   if (stored.version.epoch == self_.shard.commits.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
@@ -113,6 +114,15 @@ ActorRows& KeptState::Rows() {
       std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
                                   [&self = self_] { return self.shard.commits.store().partial(); });
   return *rows;
+}
+
+size_t KeptState::UsedStateBytes() {
+  if (!state.knows_garbage()) {
+    if (state.size() < kEditedStateBytesMin || self_.type.plain_state == nullptr)
+      return state.size();
+    state.SetGarbage(GarbageIn(*state.base()));
+  }
+  return state.size() - state.garbage_bytes();
 }
 
 // ---- Turns
@@ -141,11 +151,12 @@ void KeptState::GoBack(Turn& failed) {
 
 void KeptState::Erase() {
   if (self_.parts != nullptr) self_.parts->OnErase();
-  const int64_t growth = (has_unsaved_rows() ? rows->UnsavedGrowth() : 0) - std::ssize(*state) -
-                         (state->empty() ? 0 : kNewActorBytes);
+  const int64_t growth = (has_unsaved_rows() ? rows->UnsavedGrowth() : 0) -
+                         static_cast<int64_t>(UsedStateBytes()) -
+                         (state.empty() ? 0 : kNewActorBytes);
   SaveRows();
   ChargeStorageQuota(self_, turn->metadata, growth);
-  state = std::make_shared<const std::string>();
+  state.Set(std::make_shared<const std::string>());
   state_changed = true;
 }
 
@@ -245,7 +256,7 @@ void KeptState::UpdateLastUse() {
   if (!was_dated_ && (!life || self_.unfit())) return;  // Malformed books must stay as they are.
   if (open() || savepoint != nullptr) return;
   const StoredActor* stored = self_.shard.commits.store().Find(self_.id);
-  if (stored == nullptr || state->empty()) return;
+  if (stored == nullptr || state.empty()) return;
   const BooksSummary books = BooksSummary::Of(stored->books);
   // Each update is replicated, so the stored time may lag by a sixteenth of expire_after.
   const bool outdated = books.life != life.value_or(absl::ZeroDuration()) ||
@@ -259,7 +270,7 @@ void KeptState::MarkDirty() {
   constexpr size_t kUpdateBytes = 256;  // The size of a change, without state and rows.
   if (self_.stopped) return;
   const size_t bytes =
-      kUpdateBytes + (state_changed ? state->size() : 0) + (rows ? rows->saved().bytes() : 0);
+      kUpdateBytes + (state_changed ? state.size() : 0) + (rows ? rows->saved().bytes() : 0);
   batch = self_.shard.commits.Add(*this, bytes);
 }
 
@@ -280,16 +291,18 @@ kj::Promise<void> KeptState::EarlierSafe() {
 
 ActorChange KeptState::TakeChange() {
   ActorBooks books{{agenda == nullptr ? Agenda() : *agenda}, begun};
-  if (self_.type.options.expire_after && !state->empty()) {
+  if (self_.type.options.expire_after && !state.empty()) {
     books.summary.used = self_.LastUse();
     books.summary.life = *self_.type.options.expire_after;
   }
+  const bool has_patch = !state.patch().empty();
   ActorChange change{
-      .state = state_changed ? state : nullptr,
+      .state = state_changed && !has_patch ? state.base() : nullptr,
       .books = books.Encode(begun == nullptr ? absl::Time() : self_.host.clock().Recent())};
-  change.removed = state->empty() && change.books.empty();
+  change.removed = state.empty() && change.books.empty();
   if (rows != nullptr) change.rows = rows->TakeChanges();
-  Spend(self_.host.clock(), Work::kState, SizeOfRow(change.state));
+  if (has_patch) change.patched = &state;
+  Spend(self_.host.clock(), Work::kState, state_changed ? state.size() : 0);
   state_changed = false;
   return change;
 }

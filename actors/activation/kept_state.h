@@ -20,6 +20,7 @@
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/saved_state.h"
 #include "troupe/actors/state/actor_books.h"
 
 namespace troupe {
@@ -134,14 +135,15 @@ class KeptState final : public ChangedActor {
   bool wakes_at_once() const { return agenda != nullptr && agenda->wake.at_once(); }
   bool has_unsaved_rows() const { return rows != nullptr && !rows->unsaved().empty(); }
   ActorRows& Rows();  // Makes `rows` if it is null.
+  // Returns the size of `state` without its garbage (state_editor.h). Growth is measured by this,
+  // so that a turn which erases data is never refused for lack of room.
+  size_t UsedStateBytes();
 
   SharedBegun begun;                     // The unfinished run, if the replicas know of it, or null.
   SharedAgenda agenda;                   // According to the saved rows. May be null.
   std::unique_ptr<ActorRows> rows;       // Null while the actor uses no module.
   std::unique_ptr<Savepoint> savepoint;  // Null unless the actor has tentative changes.
-  // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the
-  // actor has no state yet.
-  std::shared_ptr<const std::string> state;
+  SavedState state;
 
  private:
   TurnFrame& MakeFrame();

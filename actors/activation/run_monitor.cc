@@ -68,7 +68,7 @@ void RunMonitor::Look(absl::Time now, const Mailbox& mailbox) {
     const size_t params = run->call.get() != nullptr ? run->call->params().size_bytes() : 0;
     run->counted =
         self_.worker.waiting_runs.Add({self_.id.type, run->code.occasion().place},
-                                      WaitingRuns::kRunBytes + 2 * (kept_.state->size() + params));
+                                      WaitingRuns::kRunBytes + 2 * (kept_.state.size() + params));
   }
 
   // No actor waits for the call of a client, so only calls of actors can be part of a cycle.

@@ -78,7 +78,7 @@ void TurnContext::Erase() {
   kept_.RequireTurn("Erase()");
   kept_.RequireFinal("Erase()");
   const bool has_rows = kept_.agenda != nullptr && *kept_.agenda != Agenda();
-  const bool stored = !kept_.state->empty() || has_rows;
+  const bool stored = !kept_.state.empty() || has_rows;
   // An OnActivate() that erased each new actor would keep all calls from running.
   if (kept_.turn->kind == TurnKind::kActivate && !stored) return;
   kept_.turn->erases = true;

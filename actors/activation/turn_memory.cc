@@ -113,11 +113,10 @@ std::optional<absl::Time> CopyPacer::WaitUntil(const ActorSelf& self, const Kept
   // and take memory, at the same time.
   if (object.ready() && std::exchange(load_was_counted_, false)) return std::nullopt;
   WorkerMemory& memory = self.worker.memory();
-  const bool counts = memory.level() >= MemoryLevel::kLow && kept.state->size() > kSmallStateBytes;
+  const bool counts = memory.level() >= MemoryLevel::kLow && kept.state.size() > kSmallStateBytes;
   // A read saves nothing, so it waits only if it has to load a large state.
   if (next != nullptr && self.IsRead(*next) && (object.ready() || !counts)) return std::nullopt;
-  const auto until =
-      memory.WaitToCopy(self.worker.slice().asked(), counts ? kept.state->size() : 0);
+  const auto until = memory.WaitToCopy(self.worker.slice().asked(), counts ? kept.state.size() : 0);
   load_was_counted_ = counts && !until && !object.ready();
   return until;
 }

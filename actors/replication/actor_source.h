@@ -12,6 +12,8 @@
 
 namespace troupe {
 
+class SavedState;
+
 // What has changed in an actor since its last ActorChange.
 struct ActorChange {
   bool removed = false;  // The actor has no state and no books any more.
@@ -19,6 +21,8 @@ struct ActorChange {
   RecycledString books = {};
   std::string_view appended = {};  // If set, this is appended to the books, and `books` is ignored.
   RowChanges rows = {};
+  // In place of `state`: a state with a patch. It must be read before the actor runs again.
+  SavedState* patched = nullptr;
 };
 
 class ActorSource {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/replication/saved_state.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/runtime/invariant.h"
@@ -281,6 +282,9 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   const bool appends = !change.appended.empty();
   ActorStore::Entry* const found = replica_.store.EntryOf(actor);
   const StoredActor* const held = found && !found->second.tombstone() ? &found->second : nullptr;
+  // The actor's own patch is of use only if it begins at the bytes that the replicas have.
+  if (change.patched != nullptr && (held == nullptr || held->state != change.patched->base()))
+    change.state = std::exchange(change.patched, nullptr)->bytes();
   ActorUpdate update{
       .actor = actor, .version = NextVersion(), .books = appends ? change.appended : change.books};
   if (change.state != nullptr) update.state = *change.state;
@@ -294,7 +298,11 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
     update.kind = ActorUpdate::Kind::kDelta;
     update.base = held->version;
     if (appends) update.books_form = ActorUpdate::BooksForm::kAppended;
-    if (refers) patch = MakePatch(*held->state, update.state);
+    if (change.patched != nullptr) {
+      patch = change.patched->HandOverPatch();
+    } else if (refers) {
+      patch = MakePatch(*held->state, update.state);
+    }
     if (patch) update.state = *patch;
     update.state_form = patch          ? StateForm::kPatch
                         : change.state ? StateForm::kWhole
@@ -302,6 +310,11 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   }
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
   replica_.store.ApplyTo(found, now, update, shares ? change.state : nullptr);
+  if (change.patched != nullptr) {
+    // The store has applied the patch. Otherwise the actor would go on without its change.
+    TROUPE_INVARIANT(held->version == update.version, update.version.epoch, update.version.seq);
+    change.patched->SetPatched(held->state);
+  }
   // A durable follower may have to read the base of a delta from its disk. So send an image unless
   // the delta is much smaller.
   if (replica_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/actors/replication/saved_state.h"
 #include "troupe/runtime/invariant.h"
 
 namespace troupe {
@@ -59,6 +60,7 @@ void ShardCommits::Stage(ChangedActor& actor) {
 
 void ShardCommits::Stage(const ActorId& actor, ActorChange change) {
   ActorChange& older = staged_[actor];
+  if (change.patched != nullptr) change.state = std::exchange(change.patched, nullptr)->bytes();
   if (change.state == nullptr) change.state = older.state;
   change.rows.Merge(std::move(older.rows));
   older = std::move(change);

@@ -3,6 +3,9 @@
 troupe_test(capnpc_kinds_test SOURCES kinds_test.cc cart_test.cc twin_test.cc DEPENDS troupe::sim)
 troupe_schema(capnpc_kinds_test kinds.capnp money.capnp cart.capnp twin.capnp)
 
+troupe_test(capnpc_edit_test SOURCES edit_test.cc DEPENDS troupe::sim)
+troupe_schema(capnpc_edit_test edit.capnp)
+
 troupe_test(capnpc_odd_test SOURCES odd_test.cc DEPENDS troupe::actors)
 troupe_schema(capnpc_odd_test odd.capnp)
 

@@ -99,6 +99,17 @@ bool NamesAClass(const Field& field) {
          field.codec.find("::TypedRef<") != std::string::npos;
 }
 
+std::string FormNamed(const std::string& name) { return "::troupe::form::" + name; }
+
+// Returns the form of a list of `item`, which has the type `type`.
+std::string FormOfList(Type type, const Field& item) {
+  if (type.isBool()) return FormNamed("Bools");
+  if (type.isVoid()) return FormNamed("Voids");
+  if (item.kind == Kind::kScalar) return FormNamed("Numbers");
+  if (item.form == FormNamed("Opaque")) return item.form;
+  return FormNamed((type.isStruct() ? "Structs<" : "Pointers<") + item.form + ">");
+}
+
 struct TakenName {
   uint64_t id;
   const char* name;
@@ -482,15 +493,19 @@ Field Analysis::PlainForm(const UsedType& used) {
   } else if (type.isList()) {
     const Field item = PlainForm({type.getList().getElementType(), within});
     set(Kind::kList, "::std::vector<" + item.type + ">", "List<" + item.codec + ">");
+    out.form = FormOfList(Resolve({type.getList().getElementType(), within}).type, item);
   } else if (type.isText() || type.isData()) {
     set(Kind::kBytes, "::std::string", "Bytes");
+    out.form = FormNamed(type.isText() ? "Text" : "Data");
   } else if (type.isVoid()) {
     set(Kind::kVoid, "::std::monostate", "Void");
   } else if (type.isInterface() && IsActor(schema_.Get(type.getInterface().getTypeId()))) {
     Include(schema_.Get(type.getInterface().getTypeId()));
     set(Kind::kRef, name + "::Ref", "TypedRef<" + name + "::Ref>");
+    out.form = FormNamed("Ref");
   } else if (type.isInterface() || IsCapability(type)) {
     set(Kind::kAnyRef, "::troupe::AnyRef", "UntypedRef<" + name + ">");
+    out.form = FormNamed("Ref");
   } else {
     set(Kind::kScalar, name, "Scalar<" + name + ">");
     out.initial = type.isBool() ? "false" : type.isEnum() ? "{}" : "0";
@@ -501,37 +516,46 @@ Field Analysis::PlainForm(const UsedType& used) {
 Field Analysis::PlainStruct(Node node, const Bindings& bindings) {
   Field out;
   out.kind = Kind::kValue;
-  const auto set = [&](const std::string& name, const std::string& codec) {
+  const auto set = [&](const std::string& name, const std::string& codec, const std::string& form) {
     out.type = name;
     out.codec = "::troupe::plain::" + codec;
+    out.form = FormNamed(form);
   };
+  const std::string data_words = std::to_string(node.getStruct().getDataWordCount());
+  const unsigned pointers = node.getStruct().getPointerCount();
   std::vector<Field> parts;
   for (const auto& argument : ArgumentsOf(node, bindings)) parts.push_back(PlainForm(argument));
   if (node.getId() == kMap) {
     set("::troupe::Map<" + parts[0].type + ", " + parts[1].type + ">",
-        "Map<" + parts[0].codec + ", " + parts[1].codec + ">");
+        "Map<" + parts[0].codec + ", " + parts[1].codec + ">",
+        "Map<" + parts[0].form + ", " + parts[1].form + ">");
   } else if (node.getId() == kSet) {
-    set("::troupe::Set<" + parts[0].type + ">", "Set<" + parts[0].codec + ">");
+    set("::troupe::Set<" + parts[0].type + ">", "Set<" + parts[0].codec + ">",
+        "Set<" + parts[0].form + ">");
   } else if (node.getId() == kOptional) {
-    set("::std::optional<" + parts[0].type + ">", "Optional<" + parts[0].codec + ">");
+    set("::std::optional<" + parts[0].type + ">", "Optional<" + parts[0].codec + ">",
+        "Optional<" + parts[0].form + ">");
     out.default_value = NamesAClass(out) ? "::troupe::plain::None<Later_>()" : "::std::nullopt";
   } else if (node.getId() == kTime) {
-    set("::absl::Time", "Time");
+    set("::absl::Time", "Time", "Time");
   } else if (node.getId() == kDuration) {
-    set("::absl::Duration", "Duration");
+    set("::absl::Duration", "Duration", "Time");
   } else if (node.getId() == kActorRef) {
-    set("::troupe::ActorId", "ActorRef");
+    set("::troupe::ActorId", "ActorRef", "ActorRef");
   } else if (const auto boxed = InBox(node)) {
     const std::string name = TypeName({*boxed, nullptr});
-    set(name, "Boxed<" + name + ">");
+    set(name, "Boxed<" + name + ">", "Boxed");
   } else if (const auto found = Find(node.getAnnotations(), annotation::kCppClass); found.times) {
     const auto given = found.value.getStruct().getAs<schema::CppClass>();
     const std::string name = given.getName().cStr();
     const std::string qualified = name.starts_with("::") ? name : "::" + name;
     out_.includes.push_back('"' + std::string(given.getHeader().cStr()) + '"');
-    set(qualified, "Struct<" + qualified + ">");
+    set(qualified, "Struct<" + qualified + ">",
+        pointers > 0 ? "Opaque"
+                     : "Class<" + NameOf(node, bindings) + "::Builder, " + data_words + ">");
   } else {
-    set(NeedValue(node), "Struct<" + NeedValue(node) + ">");
+    set(NeedValue(node), "Struct<" + NeedValue(node) + ">",
+        "Struct<" + data_words + ", " + std::to_string(pointers) + ">");
   }
   return out;
 }
@@ -660,8 +684,14 @@ void Analysis::AddValue(Node node) {
                     true};
   if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
   value.alternatives.resize(node.getStruct().getDiscriminantCount());
+  value.which_offset = node.getStruct().getDiscriminantOffset();
   for (auto field : node.getStruct().getFields()) {
     Field member = MemberOf(type, field);
+    if (field.isSlot()) {
+      member.offset = field.getSlot().getOffset();
+      if (member.kind == Kind::kScalar)
+        member.default_bits = DefaultBits(field.getSlot().getDefaultValue());
+    }
     for (auto part : StructsIn(field, Held::kAlsoIndirectly))
       member.incomplete |= !values_.contains(part.getId());
     if (field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT) {
@@ -753,7 +783,11 @@ void Analysis::AddInterface(Node node) {
     out.state = NameOf(*state);
     std::set<uint64_t> checked;
     out.why_no_state_value = WhyNotPlain(*state, nullptr, checked);
-    if (out.why_no_state_value.empty()) out.state_value = PlainStruct(*state, nullptr).type;
+    if (out.why_no_state_value.empty()) {
+      const Field value = PlainStruct(*state, nullptr);
+      out.state_value = value.type;
+      if (!HasOwnForm(*state)) out.state_form = value.form;
+    }
   }
   std::set<uint64_t> seen;
   AddMethods(node, nullptr, node, out, seen);

@@ -66,6 +66,7 @@ std::string HeaderValueText(const ValueStruct& value) {
   if (value.converts) {
     out += "\n  static " + value.local + " Read(" + value.type + "::Reader in_);\n";
     out += "  void Write(" + value.type + "::Builder out_) const;\n";
+    out += "  template <typename Out_>\n  void ListFields_(Out_& out_) const;\n";
     out += "  template <::std::derived_from<::std::ostream> Stream_>\n";
     out += "  friend Stream_& operator<<(Stream_& out_, const " + value.local + "& value_) {\n";
     out += "    return ::troupe::plain::Print<" + value.type + ">(out_, value_);\n  }\n";
@@ -182,6 +183,7 @@ std::string ActorText(const Interface& interface) {
   if (!interface.state.empty()) out += ", " + interface.state;
   if (!interface.state_value.empty()) out += ", " + interface.state_value;
   out += "> {\n public:\n";
+  if (!interface.state_form.empty()) out += "  using StateForm_ = " + interface.state_form + ";\n";
   for (const auto& method : interface.methods) {
     if (method.role != Role::kOrdinary) continue;
     if (!out.ends_with(":\n")) out += "\n";
@@ -219,6 +221,7 @@ std::string HeaderText(const File& file) {
     out += "#include \"troupe/workflows/generated.h\"\n";
   if (!file.errors.empty()) out += "#include \"troupe/actors/declared_error.h\"\n";
   out += "#include \"troupe/actors/calls/values.h\"\n";
+  out += "#include \"troupe/actors/stored_form.h\"\n";
   const std::set<std::string> includes(file.includes.begin(), file.includes.end());
   for (const auto& include : includes) out += "#include " + include + "\n";
   out += "\n" + Namespace(file, true);

@@ -67,6 +67,37 @@ std::string InlineUnionText(const ValueStruct& value) {
   return out;
 }
 
+// Returns a C++ statement that tells `out_` where the field lies in its struct.
+std::string ListField(const Field& field, const std::string& value) {
+  if (!field.offset) return value + ".ListFields_(out_);";
+  const std::string arguments = std::to_string(*field.offset) + ", " + value;
+  if (field.kind != Kind::kScalar)
+    return "out_.template Pointer<" + field.form + ">(" + arguments + ");";
+  return "out_.Number(" + arguments + (field.default_bits.empty() ? "" : ", ") +
+         field.default_bits + ");";
+}
+
+// Returns the function that Record::ListFields() in troupe/actors/stored_form.h describes.
+std::string ListFieldsText(const ValueStruct& value) {
+  std::string body;
+  for (const auto& field : value.fields) body += "  " + ListField(field, field.name) + "\n";
+  if (!value.alternatives.empty()) {
+    body += "  out_.Number(" + std::to_string(value.which_offset) + ", one_of_.which());\n";
+    body += "  switch (which()) {\n";
+    for (const auto& one : value.alternatives) {
+      body += "    case " + one.enumerator + ":\n";
+      if (one.field.kind != Kind::kVoid)
+        body += "      " + ListField(one.field, one.field.name + "()") + "\n";
+      body += "      break;\n";
+    }
+    body +=
+        "    default:\n      ::troupe::plain::ThrowUnknownMember(\"" + value.path + "\");\n  }\n";
+  }
+  return "template <typename Out_>\ninline void " + value.path +
+         "::ListFields_(Out_& out_) const {\n" + (body.empty() ? "  (void)out_;\n" : body) +
+         "}\n\n";
+}
+
 std::string InlineValueText(const ValueStruct& value) {
   std::string read, write;
   for (const auto& field : value.fields) {
@@ -257,7 +288,7 @@ std::string InlineText(const File& file) {
   std::string name;
   for (const auto& part : file.namespaces) name += (name.empty() ? "" : "::") + part;
   if (!name.empty()) out += "namespace " + name + " {\n\n";
-  for (const auto& value : file.values) out += InlineValueText(value);
+  for (const auto& value : file.values) out += InlineValueText(value) + ListFieldsText(value);
   for (const auto& interface : file.interfaces) {
     for (const auto& parent : interface.parents) {
       out += "inline " + interface.path + "::Ref::operator " + parent +

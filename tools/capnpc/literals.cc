@@ -1,5 +1,6 @@
 #include "literals.h"
 
+#include <bit>
 #include <cmath>
 #include <cstdio>
 #include <string_view>
@@ -86,6 +87,30 @@ std::string Literal(capnp::schema::Value::Reader value) {
       return Bytes({value.getData().asChars().begin(), value.getData().size()});
     default:
       return "";
+  }
+}
+
+std::string DefaultBits(capnp::schema::Value::Reader value) {
+  const auto bits = [](uint64_t number) { return Unsigned(number, "u"); };
+  switch (value.which()) {
+    case capnp::schema::Value::BOOL:
+      return bits(value.getBool());
+    case capnp::schema::Value::INT8:
+      return bits(static_cast<uint8_t>(value.getInt8()));
+    case capnp::schema::Value::INT16:
+      return bits(static_cast<uint16_t>(value.getInt16()));
+    case capnp::schema::Value::INT32:
+      return bits(static_cast<uint32_t>(value.getInt32()));
+    case capnp::schema::Value::INT64:
+      return bits(static_cast<uint64_t>(value.getInt64()));
+    case capnp::schema::Value::FLOAT32:
+      return value.getFloat32() == 0 ? "" : bits(std::bit_cast<uint32_t>(value.getFloat32()));
+    case capnp::schema::Value::FLOAT64:
+      return value.getFloat64() == 0 ? "" : bits(std::bit_cast<uint64_t>(value.getFloat64()));
+    case capnp::schema::Value::ENUM:
+      return bits(value.getEnum());
+    default:
+      return Literal(value);
   }
 }
 

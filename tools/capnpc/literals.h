@@ -12,4 +12,8 @@ namespace troupe::capnpc {
 // UpperCase(). A literal for text or data can initialize both a string and a string_view.
 std::string Literal(capnp::schema::Value::Reader value);
 
+// Returns the C++ literal for the bits with which Cap'n Proto XORs a number, bool or enum that has
+// this default, or "" if they are 0.
+std::string DefaultBits(capnp::schema::Value::Reader value);
+
 }  // namespace troupe::capnpc

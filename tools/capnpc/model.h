@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -30,8 +31,11 @@ struct Field {
   std::string name;      // Such as "first_name".
   std::string accessor;  // "FirstName" for getFirstName(). Empty if it is a message's whole struct.
   Kind kind = Kind::kScalar;
-  std::string type;           // "uint64_t", "std::string", "Money::Value" or "Money::Reader".
-  std::string codec;          // For a plain value: its codec in troupe/actors/calls/values.h.
+  std::string type;                // "uint64_t", "std::string", "Money::Value" or "Money::Reader".
+  std::string codec;               // For a plain value: its codec in troupe/actors/calls/values.h.
+  std::string form;                // For a plain value: its form in troupe/actors/stored_form.h.
+  std::optional<uint32_t> offset;  // Of a Value's member in its struct. A group has none.
+  std::string default_bits;   // For a number: the bits with which it is XORed, unless they are 0.
   std::string initial;        // C++ initialiser, or empty if none is needed.
   std::string default_value;  // Default argument in C++, or empty if callers must pass a value.
   // True if its type mentions a struct that is defined further down, as in mutual recursion.
@@ -56,6 +60,7 @@ struct ValueStruct {
   std::vector<Field> fields;
   bool converts = false;                       // True if the struct has Read() and Write().
   std::vector<Alternative> alternatives = {};  // The members of its union, by their numbers.
+  uint32_t which_offset = 0;                   // Of the union's tag, in multiples of 16 bits.
 };
 
 // A generated exception class: Overdrawn::Error.
@@ -118,6 +123,7 @@ struct Interface {
   std::string doc;
   std::string state;                 // Name of the struct with the actor's state, or empty.
   std::string state_value;           // "AccountState::Value", or empty if there can be none.
+  std::string state_form;            // The form of state_value, or empty if that is not generated.
   std::string why_no_state_value;    // Such as "holds `any`, which is an AnyPointer".
   std::vector<Method> methods;       // Inherited methods come first.
   std::vector<std::string> parents;  // Parents that are actors, such as "Named".

@@ -116,7 +116,7 @@ Payload PresencePart::Join(const Report& report) {
     return AnswerOf(wire::SeatAnswer::AGAIN);
   // OnJoin() has no caller who could pay for the actor or topic that it may create. Their objects
   // and messages take far more memory than their rows, and stay for minutes.
-  if (Book().head().guests == 0 && actor_.kept.state->empty())
+  if (Book().head().guests == 0 && actor_.kept.state.empty())
     ChargeStorageQuota(actor_.self, MetadataOfUser(report.user), 8 * kNewActorBytes);
   const Guest::Taken taken = BookNow().Take(report);
   minded_ = nullptr;  // The node may be new.
