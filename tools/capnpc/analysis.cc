@@ -684,6 +684,7 @@ void Analysis::AddValue(Node node) {
                     true};
   if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
   value.alternatives.resize(node.getStruct().getDiscriminantCount());
+  value.has_form = true;
   value.which_offset = node.getStruct().getDiscriminantOffset();
   for (auto field : node.getStruct().getFields()) {
     Field member = MemberOf(type, field);

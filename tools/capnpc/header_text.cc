@@ -66,7 +66,8 @@ std::string HeaderValueText(const ValueStruct& value) {
   if (value.converts) {
     out += "\n  static " + value.local + " Read(" + value.type + "::Reader in_);\n";
     out += "  void Write(" + value.type + "::Builder out_) const;\n";
-    out += "  template <typename Out_>\n  void ListFields_(Out_& out_) const;\n";
+    if (value.has_form)
+      out += "  template <typename Out_>\n  void ListFields_(Out_& out_) const;\n";
     out += "  template <::std::derived_from<::std::ostream> Stream_>\n";
     out += "  friend Stream_& operator<<(Stream_& out_, const " + value.local + "& value_) {\n";
     out += "    return ::troupe::plain::Print<" + value.type + ">(out_, value_);\n  }\n";

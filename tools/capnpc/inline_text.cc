@@ -79,6 +79,7 @@ std::string ListField(const Field& field, const std::string& value) {
 
 // Returns the function that Record::ListFields() in troupe/actors/stored_form.h describes.
 std::string ListFieldsText(const ValueStruct& value) {
+  if (!value.has_form) return "";
   std::string body;
   for (const auto& field : value.fields) body += "  " + ListField(field, field.name) + "\n";
   if (!value.alternatives.empty()) {

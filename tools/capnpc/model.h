@@ -61,6 +61,8 @@ struct ValueStruct {
   bool converts = false;                       // True if the struct has Read() and Write().
   std::vector<Alternative> alternatives = {};  // The members of its union, by their numbers.
   uint32_t which_offset = 0;                   // Of the union's tag, in multiples of 16 bits.
+  // True if a state can contain it, so that it has ListFields_(). A workflow's parameters cannot.
+  bool has_form = false;
 };
 
 // A generated exception class: Overdrawn::Error.
