@@ -8,6 +8,7 @@
 #include "cluster_fixture.h"
 #include "exported_actors.h"
 #include "module_commands.h"
+#include "seeds.h"
 #include "sql_session.h"
 #include "stall.troupe.h"
 #include "troupe/actors/names/row_id.h"
