@@ -11,9 +11,9 @@ TEST(HttpSession, IsRefusedWhileOlderNodesMayBeInTheCluster) {
   request.session = "0123456789abcdefghij 17 15";
   SendOptions options{.id = Id128{1, 2}};
   EXPECT_EQ(ReadSession(request, 1, options).value_or(HttpReply()).status, 503u);
-  EXPECT_TRUE(options.metadata.empty());
+  EXPECT_FALSE(options.session.has_value());
   EXPECT_FALSE(ReadSession(request, kLevelOfSessions, options).has_value());
-  EXPECT_FALSE(options.metadata.empty());
+  EXPECT_TRUE(options.session.has_value());
 }
 
 }  // namespace
