@@ -14,6 +14,14 @@
 namespace troupe {
 namespace {
 
+// A message gives its refs only to a reader with an origin. Nobody calls through this one.
+class ShownRefsOrigin final : public CallOrigin {
+  kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
+                            const SendOptions&) override {
+    return Failed("this ref is only shown");
+  }
+};
+
 SqlStatement InsertInto(SqlDatabase& database, const MirrorTable& table) {
   const std::string text =
       absl::StrCat("insert into ", QuotedSqlName(table.name), " values (",
@@ -26,7 +34,7 @@ SqlStatement InsertInto(SqlDatabase& database, const MirrorTable& table) {
 
 TableFiller::TableFiller(SqlDatabase& database, const std::vector<MirrorTable*>& tables,
                          const BackupInfo& info)
-    : database_(database) {
+    : database_(database), refs_(kj::refcounted<ShownRefsOrigin>()) {
   names_.types = info.types;
   for (const MirrorTable* table : tables) {
     Target target{*table, InsertInto(database, *table)};
@@ -90,7 +98,8 @@ void TableFiller::EndMaps() {
 uint32_t TableFiller::ReadFields(Target& target, capnp::StructSchema schema,
                                  std::string_view bytes) {
   const MirrorTable& table = target.table;
-  IncomingMessage message(bytes.empty() ? EmptyResults() : Payload::Own(CopyWords(bytes)), {});
+  IncomingMessage message(bytes.empty() ? EmptyResults() : Payload::Own(CopyWords(bytes)),
+                          Share(refs_));
   ForEachFieldWithoutSecrets(message.root().getAs<capnp::DynamicStruct>(schema), names_,
                              table.type->plans(), [&](unsigned index, std::string_view json) {
                                const size_t column = table.first_field + index;

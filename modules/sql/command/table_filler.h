@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "mirror.h"
+#include "troupe/actors/call_origin.h"
 #include "troupe/state_map/tree/stored_maps.h"
 
 namespace troupe {
@@ -44,6 +45,7 @@ class TableFiller {
   void AddError(Target& target, std::string_view key, const std::string& error);
 
   SqlDatabase& database_;
+  const kj::Own<CallOrigin> refs_;
   ClusterState names_;  // Has only the types, for the names in refs.
   std::map<uint64_t, Target> states_;
   std::map<uint64_t, MapTargets> maps_;

@@ -154,7 +154,7 @@ TEST_P(MirrorTest, ShowsEachKindOfFieldExactlyAndNoSecret) {
   EXPECT_EQ(Ask("select * from stall", ResultFormat::kJson),
             R"({"key":"\\xff","cents":-7,"key_":"=\"a\"\\x00b","pin":"<secret>",)"
             R"("serial":"18446744073709551615","debt":"-9223372036854775807",)"
-            R"("share":0.30000000000000004,"open":true,"since":"1970-01-02 00:00:00.5",)"
+            R"("share":0.30000000000000004,"open":true,"since":"1970-01-02 00:00:00.500",)"
             R"("pause":1.5,"limit":null,"last":{"cents":5,"card":"<secret>","note":"tea"},)"
             R"("partner":"Stall/other","order":[1,2]})"
             "\n");
