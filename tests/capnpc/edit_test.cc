@@ -8,6 +8,7 @@
 #include <string>
 
 #include "edit.troupe.h"
+#include "spot.h"
 #include "troupe/actors/activation/state_editor.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/ref_message.h"
