@@ -547,12 +547,12 @@ std::vector<std::shared_ptr<const TypeSchema>> FetchSchemas(Connection& connecti
       return std::ranges::binary_search(node.types, type.id);
     };
     if (std::ranges::none_of(map->nodes, hosts)) continue;
-    const auto warn = [&type](kj::Exception&& error) {
-      PrintError(absl::StrCat("warning: no node has sent the schema of ", type.name,
-                              ", so it has no table in SQL: ", Words(error)));
-    };
-    asked.add(calls.SchemaOf(type.id).then([&schemas](auto&& schema) { schemas.push_back(schema); },
-                                           warn));
+    asked.add(calls.SchemaOf(type.id).then(
+        [&schemas](auto&& schema) { schemas.push_back(schema); },
+        [&type](kj::Exception&& error) {
+          PrintError(absl::StrCat("warning: no node has sent the schema of ", type.name,
+                                  ", so it has no table in SQL: ", Words(error)));
+        }));
   }
   kj::joinPromises(asked.releaseAsArray()).wait(connection.wait_scope());
   std::ranges::sort(schemas, {}, [](const auto& one) { return std::pair(one->name(), one->id()); });
