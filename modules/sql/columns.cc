@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/json/json_document.h"
 #include "troupe/runtime/json_text.h"
@@ -41,7 +42,24 @@ std::string InSqlSpelling(std::string time) {
   return time;
 }
 
+SqlColumn::Kind KindOfScalar(const MapScalar& example) {
+  using enum SqlColumn::Kind;
+  if (std::holds_alternative<double>(example)) return kReal;
+  if (std::holds_alternative<absl::Time>(example)) return kTime;
+  return std::holds_alternative<std::string>(example) ? kText : kInteger;
+}
+
 }  // namespace
+
+SqlColumn::Kind SqlColumn::KindOfKeys(std::string_view code) {
+  if (code.empty()) return Kind::kAny;
+  const std::vector<MapScalar> parts = StoredMapEntry{{}, code, {}, {}}.DecodeKey();
+  return parts.size() == 1 ? KindOfScalar(parts.front()) : Kind::kJson;
+}
+
+SqlColumn::Kind SqlColumn::KindOfValues(std::string_view code) {
+  return code.empty() ? Kind::kAny : KindOfScalar(StoredMapEntry{{}, code, {}, {}}.DecodeValue());
+}
 
 SqlColumn::Kind SqlColumn::KindOf(capnp::Type type) {
   switch (FormOf(type)) {
@@ -57,7 +75,6 @@ SqlColumn::Kind SqlColumn::KindOf(capnp::Type type) {
   }
   if (type.isVoid()) return Kind::kMark;
   if (type.isBool()) return Kind::kBoolean;
-  if (type.isUInt64()) return Kind::kUInt64;
   if (type.isFloat32() || type.isFloat64()) return Kind::kReal;
   if (type.isList() || type.isStruct()) return Kind::kJson;
   const bool is_text =
@@ -80,7 +97,7 @@ std::string_view SqlColumn::declared_type() const {
       return "TEXT";
     case Kind::kJson:
       return kJsonColumn;
-    default:  // SQLite would round a UInt64 that it cannot have as an integer.
+    default:
       return "";
   }
 }
@@ -90,8 +107,9 @@ SqlValue SqlColumn::FromJson(std::string_view json) const {
   if (json == "true" || json == "false") return int64_t{json == "true"};
   if (json.starts_with('{') || json.starts_with('[')) return std::string(json);
   std::string text = json.starts_with('"') ? UnquotedForSql(json) : std::string(json);
-  if (kind == Kind::kInteger || kind == Kind::kUInt64) {
+  if (kind == Kind::kInteger) {
     if (const auto number = WholeTextAs<int64_t>(text)) return *number;
+    if (const auto number = WholeTextAs<uint64_t>(text)) return SqlValueOf(MapScalar(*number));
   } else if (kind == Kind::kReal || kind == Kind::kDuration) {
     const std::string_view digits = std::string_view(text).substr(0, text.rfind('s'));
     if (const auto number = WholeTextAs<double>(digits)) return SqlRealOf(*number);
@@ -112,7 +130,8 @@ std::string SqlTextOf(absl::Time time) {
 SqlValue SqlValueOf(const MapScalar& scalar) {
   const auto convert = []<typename Scalar>(const Scalar& value) -> SqlValue {
     if constexpr (std::is_same_v<Scalar, uint64_t>) {
-      if (value > std::numeric_limits<int64_t>::max()) return std::to_string(value);
+      // Without the letter, SQLite would turn the text into a rounded number.
+      if (value > std::numeric_limits<int64_t>::max()) return absl::StrFormat("%020du", value);
       return static_cast<int64_t>(value);
     } else if constexpr (std::is_same_v<Scalar, int64_t>) {
       return value;

@@ -26,7 +26,6 @@ struct SqlColumn {
     kMark,  // A Void. It is true if it is the member of a union that is set.
     kBoolean,
     kInteger,
-    kUInt64,
     kReal,
     kText,
     kTime,
@@ -34,6 +33,9 @@ struct SqlColumn {
     kJson,
   };
   static Kind KindOf(capnp::Type type);
+  // For the keys and the values of a map with this code, which is empty if it is not known.
+  static Kind KindOfKeys(std::string_view code);
+  static Kind KindOfValues(std::string_view code);
 
   std::string_view declared_type() const;
   // `json` is the value of the column's field, as json_message.h writes it.

@@ -59,13 +59,13 @@ void Mirror::AddTable(SqlNames& names, const TypeSchema& type, const TypeSchema:
     table.columns.push_back({column_names.Take(name), kind});
   };
   add("key", kText);
-  if (map != nullptr) add("entry", kAny);
+  if (map != nullptr) add("entry", SqlColumn::KindOfKeys(map->code));
   table.first_field = table.columns.size();
   if (const auto& fields = map == nullptr ? type.state() : map->values) {
     for (const auto field : fields->getFields())
       add(field.getProto().getName().cStr(), SqlColumn::KindOf(field.getType()));
-  } else {
-    add("value", kAny);
+  } else if (map != nullptr) {
+    add("value", SqlColumn::KindOfValues(map->code));
   }
   if (map == nullptr && type.state_version() != 0) add("state_version", kInteger);
   const auto declare = [](std::string* out, const SqlColumn& column) {
@@ -88,6 +88,7 @@ std::string Mirror::AdviceOn(const std::string& error) const {
   absl::string_view word = error;
   if (absl::ConsumePrefix(&word, "no such table: ")) {
     std::vector<std::string> names;
+    names.reserve(tables_.size());
     for (const MirrorTable& table : tables_) names.push_back(table.name);
     if (names.empty()) return "; no type here has a state";
     return absl::StrCat("; the nearest known is ", NearestWord(std::string(word), names),

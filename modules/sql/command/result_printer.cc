@@ -143,6 +143,7 @@ std::string JsonOfValue(const SqlValue& value, std::string_view declared_type) {
 
 void PrintAsJson(SqlStatement& statement, bool has_row, std::ostream& out) {
   std::vector<std::string> members;
+  members.reserve(static_cast<size_t>(statement.columns()));
   SqlNames names;
   for (int i = 0; i < statement.columns(); ++i)
     members.push_back((i == 0 ? "{" : ",") + QuotedJson(names.Take(statement.NameOf(i))) + ":");

@@ -123,10 +123,10 @@ int RunSqlCommand(const std::vector<std::string>& arguments, const SavepointJudg
                      std::cout);
   if (request->statements) {
     session.Run(*request->statements);
-  } else if (request->db.empty() && ::isatty(STDIN_FILENO) == 1) {
-    session.RunPrompt();
-  } else if (request->db.empty()) {
+  } else if (::isatty(STDIN_FILENO) != 1) {
     session.Run(std::string(std::istreambuf_iterator<char>(std::cin), {}));
+  } else if (request->db.empty()) {
+    session.RunPrompt();
   }
   if (!request->db.empty()) mirror.SaveAs(request->db);
   return code;

@@ -26,9 +26,9 @@ prints $'"entry"\n"\'=1+1"\n"Zoë"\n"ann"' \
 prints '{"n":2}' "$command" sql --json <<<'select count(*) n from Leaderboard'
 [[ -z $(ls -A "$TMPDIR") ]]
 
-"$command" sql --db "$work/copy.db"
+"$command" sql --db "$work/copy.db" <<<'create table own as select * from Leaderboard_scores'
 [[ $(stat -c %a "$work/copy.db") == 600 ]]
-fails_with 'copy.db exists' "$command" sql --db "$work/copy.db"
+fails_with 'copy.db exists' "$command" sql --db "$work/copy.db" </dev/null
 
 # A backup shows its own moment, and needs no node.
 "$command" backup "$work/backup" >"$work/backup.log" 2>&1
@@ -39,7 +39,7 @@ wait "$node"
 prints $'{"n":37}\n{"n":37}' "$command" sql --json --from "$work/backup" "
   select sum(value) n from Leaderboard_scores;
   attach '$work/copy.db' as saved;
-  select sum(value) n from saved.Leaderboard_scores"
+  select sum(value) n from saved.own"
 
 # The prompt goes on after an error, and after Ctrl-C has stopped an endless statement.
 python3 - "$command" "$work/backup" <<'END'

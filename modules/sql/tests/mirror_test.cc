@@ -153,7 +153,7 @@ TEST_P(MirrorTest, ShowsEachKindOfFieldExactlyAndNoSecret) {
   Cut();
   EXPECT_EQ(Ask("select * from stall", ResultFormat::kJson),
             R"({"key":"\\xff","cents":-7,"key_":"=\"a\"\\x00b","pin":"<secret>",)"
-            R"("serial":"18446744073709551615","debt":"-9223372036854775807",)"
+            R"("serial":"18446744073709551615u","debt":"-9223372036854775807",)"
             R"("share":0.30000000000000004,"open":true,"since":"1970-01-02 00:00:00.500",)"
             R"("pause":1.5,"limit":null,"last":{"cents":5,"card":"<secret>","note":"tea"},)"
             R"("partner":"Stall/other","order":[1,2]})"
@@ -171,6 +171,14 @@ TEST_P(MirrorTest, ShowsEachKindOfFieldExactlyAndNoSecret) {
             "-----  -----  -------------------------  --------\n"
             "left      -7  [\"1970-01-01 00:00:03\",3]  <secret>\n");
   EXPECT_THAT(warnings_, IsEmpty());
+}
+
+TEST_P(MirrorTest, ComparesNumbersAsNumbersAlsoIfTheyAreQuoted) {
+  cluster_->Await(At("0").Book(100, "7", 3));
+  Cut();
+  EXPECT_EQ(Ask("select serial = key a, value > '50' b, entry = 7 c "
+                "from Stall join Stall_drawers using (key)"),
+            "\"a\",\"b\",\"c\"\n1,1,1\n");
 }
 
 TEST_P(MirrorTest, ExplainsAFaultyStatementBeforeItCopiesAnything) {
@@ -211,10 +219,9 @@ TEST_P(MirrorTest, NeverShowsHalfATransaction) {
   constexpr std::string_view kEven = "\"uneven\"\n0\n";
   for (uint64_t i = 0; i < kStalls; ++i) cluster_->Await(At(std::to_string(i)).Stock(kReceipts));
   Random random(GetParam());
-  std::vector<kj::Promise<void>> movers;
-  for (int i = 0; i < 4; ++i)
-    movers.push_back(
-        KeepMoving(*client_, Random(random.Next())).AsPromise().eagerlyEvaluate(nullptr));
+  auto movers = KJ_MAP(seed, kj::range(uint64_t{0}, uint64_t{4})) {
+    return KeepMoving(*client_, Random(GetParam() + seed)).AsPromise().eagerlyEvaluate(nullptr);
+  };
   // The cuts go on until each of the two simple rules would have been wrong.
   const SavepointJudges right = judges_;
   std::set<bool> refuted;
