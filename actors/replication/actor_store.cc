@@ -114,7 +114,8 @@ void ActorStore::Erase(Entry* entry) {
 // Prepares a change of an actor: adds its entry if `found` is null, gives the old value to the open
 // views, sets the version, and notes the change in recent_.
 [[gnu::always_inline]] inline StoredActor& ActorStore::Stamp(Entry* found, ActorView actor,
-                                                             Version version, bool tombstone) {
+                                                             Version version, EntryChange change) {
+  if (notes_ != nullptr) [[unlikely]] notes_->Add(actor, version, change);
   if (found == nullptr) {
     found = &Insert(actor);
   } else if (!views_.empty()) {
@@ -124,7 +125,7 @@ void ActorStore::Erase(Entry* entry) {
   // recent_ must have only one such change, or the second would point to the erased entry.
   if (std::exchange(found->second.version, version) == version) return found->second;
   sorted_ &= recent_.empty() || recent_.back().version <= version;
-  recent_.push_back({version, found, tombstone});
+  recent_.push_back({version, found, change == EntryChange::kErased});
   return found->second;
 }
 
@@ -155,9 +156,13 @@ void ActorStore::Evict(const ActorId& actor) {
 // Applies an update that fits.
 [[gnu::always_inline]] inline void ActorStore::Commit(Entry* found, absl::Time now,
                                                       const ActorUpdate& update, Row state) {
-  if (update.books_form == BooksForm::kAppended) appended_ = found;
+  const bool appends = update.books_form == BooksForm::kAppended;
+  if (appends) appended_ = found;
   const bool tombstone = update.kind == ActorUpdate::Kind::kTombstone;
-  StoredActor& held = Stamp(found, update.actor, update.version, tombstone);
+  const EntryChange change = tombstone ? EntryChange::kErased
+                             : appends ? EntryChange::kAppended
+                                       : EntryChange::kReplaced;
+  StoredActor& held = Stamp(found, update.actor, update.version, change);
   bytes_ -= BytesOf(held);
   if (tombstone) {
     held = {.version = update.version};
@@ -200,7 +205,8 @@ ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const Acto
 }
 
 const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {
-  return Stamp(EntryOf(actor), actor, std::max(version, VersionOf(actor)), !Has(actor));
+  return Stamp(EntryOf(actor), actor, std::max(version, VersionOf(actor)),
+ Has(actor) ? EntryChange::kReplaced : EntryChange::kErased);
 }
 
 std::vector<Report::Entry> ActorStore::ListAboveMark() const {

@@ -29,6 +29,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/replication/change_notes.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/rows.h"
 #include "troupe/runtime/recycled.h"
@@ -157,6 +158,12 @@ class ActorStore {
   void RaiseMark(Version mark);
   Version mark() const { return mark_; }
 
+  // Null unless the store notes its changes. See ReplicaState::takes_notes.
+  ChangeNotes* notes() { return notes_.get(); }
+  const ChangeNotes* notes() const { return notes_.get(); }
+  void BeginNotes(Version position) { notes_ = std::make_unique<ChangeNotes>(position); }
+  void EndNotes() { notes_ = nullptr; }
+
   size_t size() const { return actors_.size(); }
   size_t size_without_rows() const { return size() - rows_; }
   size_t bytes() const { return bytes_; }  // Of all states and books.
@@ -169,7 +176,7 @@ class ActorStore {
   void Commit(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
   void PassMark();
   void Preserve(const Entry& entry);
-  StoredActor& Stamp(Entry* found, ActorView actor, Version version, bool tombstone);
+  StoredActor& Stamp(Entry* found, ActorView actor, Version version, EntryChange change);
 
   struct ById {
     using is_transparent = void;
@@ -198,6 +205,7 @@ class ActorStore {
   bool partial_ = false;
   Version mark_;
   std::vector<std::weak_ptr<View>> views_;
+  std::unique_ptr<ChangeNotes> notes_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.
   size_t bytes_ = 0;
   size_t key_bytes_ = 0;

@@ -206,6 +206,7 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
   if (replica_.DiskIsFull()) return;
   // No batch from before the snapshot may be applied after it (P3.8).
   TROUPE_INVARIANT(put_off_.empty(), put_off_.size());
+  replica_.LeavePosition();
   // Do not delete this replica's old data when a snapshot begins: if all other replicas fail while
   // this one is catching up, it may be elected primary and then needs that data. Instead, replace
   // each actor only when a newer version of it arrives.

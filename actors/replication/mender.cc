@@ -219,6 +219,7 @@ void Mender::TakePage(absl::Time now, const MendPage& page, const ActorId& end) 
 // replica that lacks the actor, although it cannot have missed a version of it, has erased it.
 void Mender::Merge(absl::Time now, const ActorId& actor, const ActorUpdate* theirs,
                    const ReplicaDamage& their_damage, std::string& for_disk) {
+  replica_.LeavePosition();
   ActorStore& store = replica_.store;
   const auto loose_of = [&actor](const ReplicaDamage& of) {
     return std::ranges::subrange(of.loose.lower_bound({actor, {}}),
@@ -276,6 +277,7 @@ void Mender::Salvage(absl::Time now) {
 
 // The last updates have the version of the first batch, which takes them to the other replicas.
 void Mender::Finish(absl::Time now, std::string last_updates) {
+  replica_.LeavePosition();
   const Updates updates(std::move(last_updates));
   for (const ActorUpdate& update : updates) replica_.store.Apply(now, update);
   replica_.position = reach_;

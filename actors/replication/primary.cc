@@ -178,9 +178,8 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   }
 }
 
-std::shared_ptr<ActorStore::View> Primary::HoldBack() {
+void Primary::HoldBack() {
   if (!Mutated(kCutNotHeld)) led_.held_after = led_.log.newest();
-  return replica_.OpenView();
 }
 
 void Primary::EndHold(absl::Time now, ReplicaEffects& out) {

@@ -75,7 +75,7 @@ class Primary {
     const bool may_answer = !confirmations_.IsSole() || confirmations_.MayAnswer(now());
     return may_answer ? SafePoint{led_.complete, confirmations_.confirmed()} : SafePoint();
   }
-  std::shared_ptr<ActorStore::View> HoldBack();
+  void HoldBack();
   void EndHold(absl::Time now, ReplicaEffects& out);
   absl::Status BeginMove(absl::Time now, ReplicaId to, ReplicaEffects& out);
 

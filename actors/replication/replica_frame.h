@@ -59,7 +59,8 @@ struct FrameHead {
   uint32_t late_micros = 0;
   uint8_t busy_percent = 0;
   uint8_t comparable = 0;
-  uint16_t unused = 0;
+  // For how long the receiver shall note its changes, because an archiver has asked the sender.
+  uint16_t notes_seconds = 0;
 };
 
 // For in-sync replicas, and for learners that have their snapshot. A replica applies batches in

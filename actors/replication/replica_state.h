@@ -54,6 +54,11 @@ struct ReplicaState {
   // compared with another replica since (P3.27).
   bool unchecked = false;
   ActorStore store;
+  // The store is exactly as after the batch `position`. A part of a snapshot or a mending ends
+  // that, and a replica that was read from a disk may have either.
+  bool is_at_position = false;
+  // An archiver wants to know what changes. The store notes that while `is_at_position` holds.
+  bool takes_notes = false;
   GrantsGiven grants;
   // Number of the last request by which this replica asked the voters whether it is still the
   // primary. The numbers do not start again in a new epoch, so that a late confirmation from an
@@ -80,6 +85,7 @@ struct ReplicaState {
     if (lineage != 0) {
       store = ActorStore();
       position = Version();
+      is_at_position = false;
       if (disk.has_value()) disk->StartOver();
     }
     lineage = its_lineage;
@@ -88,7 +94,14 @@ struct ReplicaState {
   // Sets the position. A replica that gets or makes a batch has been compared with another (P3.27).
   void MoveTo(Version batch) {
     position = batch;
+    is_at_position = true;
+    if (takes_notes) store.notes() ? store.notes()->OnApplied(batch) : store.BeginNotes(batch);
     if (std::exchange(unchecked, false) && disk.has_value()) disk->changes().OnChecked(batch);
+  }
+  // Must be called before the store changes otherwise than by a batch.
+  void LeavePosition() {
+    is_at_position = false;
+    if (!Mutated(kNotesSurviveSnapshot)) store.EndNotes();
   }
 
   bool on_disk() const { return disk.has_value(); }

@@ -130,6 +130,19 @@ void ShardReplica::Checkpoint(absl::Time now, ReplicaEffects& out) {
   ToDisk(now, out);
 }
 
+void ShardReplica::SetTakesNotes(bool takes_notes) {
+  replica_.takes_notes = takes_notes;
+  replica_.store.EndNotes();
+  if (takes_notes && replica_.is_at_position) replica_.store.BeginNotes(replica_.position);
+}
+
+size_t ShardReplica::TrimNotes(absl::Time now, absl::Duration age) {
+  ChangeNotes* const notes = replica_.store.notes();
+  if (notes == nullptr) return 0;
+  notes->Trim(now, age);
+  return notes->bytes();
+}
+
 void ShardReplica::SetNoRoom(absl::Time now, bool no_room) {
   if (no_room && !replica_.no_room) replica_.no_room_since = replica_.RunTime(now);
   replica_.no_room = no_room;

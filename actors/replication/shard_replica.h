@@ -67,6 +67,10 @@ class ShardReplica {
   const Mender* mender() const { return mender_.get(); }
   void Salvage(absl::Time now, ReplicaEffects& out);  // See Mender::Salvage().
 
+  // ---- Notes of changes, for an archiver (change_notes.h).
+  void SetTakesNotes(bool takes_notes);
+  size_t TrimNotes(absl::Time now, absl::Duration age);  // Returns the bytes that are left.
+
   // ---- Maps, messages, time. A map that is older than the newest one seen is ignored.
   void OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out);
   // A cheaper OnMap(), for a map that says the same about this shard as the version `before` did.
@@ -120,10 +124,10 @@ class ShardReplica {
   SafePoint Safe(absl::FunctionRef<absl::Time()> now) const {
     return serving() ? primary_->Safe(now) : SafePoint();
   }
-  // Returns a view of the shard after its last batch, for a backup. No later batch becomes safe
-  // until EndHold(), as if a replica were slow. So no effect of a later change leaves the shard
-  // (P6.23).
-  std::shared_ptr<ActorStore::View> HoldBack() { return primary_->HoldBack(); }
+  // For a cut: no later batch than the last one becomes safe until EndHold(), as if a replica were
+  // slow. So no effect of a later change leaves the shard (P6.23).
+  void HoldBack() { primary_->HoldBack(); }
+  std::shared_ptr<ActorStore::View> OpenView() { return replica_.OpenView(); }  // Of that batch.
   void EndHold(absl::Time now, ReplicaEffects& out) { primary_->EndHold(now, out); }
   // Begins to hand the shard over to the in-sync replica `to`. The shard stops admitting calls
   // (kStopAdmit), all changes go to the replicas, the command MovePrimary is proposed, and this

@@ -56,6 +56,10 @@ inline constexpr Mutation kUngrantedLeaseCounts{"ungranted_lease_counts", "P4.6"
 inline constexpr Mutation kFirstAnswerConfirms{"first_answer_confirms", "P4.6"};
 // The primary relies on a short lease for as long as on a long one.
 inline constexpr Mutation kShortLeaseCountsLong{"short_lease_counts_long", "P4.7"};
+// A replica takes the number of any earlier batch for one that it has applied itself.
+inline constexpr Mutation kBatchOnlyCompared{"batch_only_compared", "A3"};
+// The notes of a replica go on through a snapshot, although they lack what it has missed.
+inline constexpr Mutation kNotesSurviveSnapshot{"notes_survive_snapshot", "A1"};
 
 // ---- Calls and turns
 

@@ -92,6 +92,7 @@ LocalShard& LocalShards::MakeReplica(ShardId shard) {
   slot = std::make_unique<LocalShard>(self_.host, owner_, shard, self_.introduction.boot, options);
   slot->replica().OnStalled(self_.stalled);
   slot->SetNoRoom(self_.Now(), no_room_);
+  slot->replica().SetTakesNotes(note_taking_.is_on());
   MarkDue(shard);
   return *slot;
 }
@@ -133,6 +134,7 @@ void LocalShards::Tick(absl::Time now, Deadlines deadlines) {
   if (all) {
     all_due_ = now + kAllDueEvery;
     Recycled::ReleaseFreeBlocks();  // Free blocks would keep the pages of a burst in use.
+    note_taking_.Tick(now, self_.memory.budget().limit_bytes() / self_.options.count);
   }
   for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
     if (!all && due_[shard] > now) continue;

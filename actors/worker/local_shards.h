@@ -18,6 +18,7 @@
 #include "troupe/actors/replication/learner_slots.h"
 #include "troupe/actors/replication/peer_health.h"
 #include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/worker/note_taking.h"
 #include "troupe/actors/worker/worker_disk.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/runtime/task.h"
@@ -90,6 +91,7 @@ class LocalShards {
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
   WorkerDisk& disk() { return disk_; }
   PeerHealth& health() { return health_; }
+  NoteTaking& note_taking() { return note_taking_; }
 
  private:
   void CountPrimaries();
@@ -107,6 +109,7 @@ class LocalShards {
   PeerHealth health_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.
+  NoteTaking note_taking_{shards_};
   // When each replica needs its next tick. Indexed by shard. The times are not stored in the
   // replicas, so that a tick does not read the memory of idle replicas.
   std::vector<absl::Time> due_;

@@ -336,6 +336,7 @@ void ReplicaTraffic::SendFrame(Link& link, FrameHead& head, std::string_view bod
   head.memory = static_cast<uint8_t>(self_.memory.level());
   head.memory_limit_bytes = self_.memory.budget().limit_bytes();
   head.no_room = local_shards_.no_room();
+  head.notes_seconds = local_shards_.note_taking().SecondsToAnnounce(self_.Recent());
   const HealthReport report = local_shards_.health().ReportFor(link.peer().boot);
   head.late_micros = MicrosInFrame(report.late);
   head.late = head.late_micros > kLateMicros;
@@ -360,6 +361,7 @@ void ReplicaTraffic::OnFrame(Link& link, Frame& bytes) {
   const absl::Time now = self_.Now();
   asker_ = {from, &link};
   KJ_DEFER(replies_.Clear(); asker_ = {});  // Runs even if a malformed message throws.
+  local_shards_.note_taking().OnAnnounced(now, head.notes_seconds);
   const TakenBatches taken = TakeBody(now, from, frame);
   if (PeerOf(from) != nullptr) {
     // Several workers of the peer may have links to this worker, and their reports on health would
@@ -376,6 +378,7 @@ void ReplicaTraffic::OnOwnFrame(const std::string& node, Frame& bytes) {
   Peer* const peer = PeerOf(node);
   if (peer == nullptr) return;
   const absl::Time now = self_.Now();
+  local_shards_.note_taking().OnAnnounced(now, frame.head().notes_seconds);
   TakeBody(now, peer->replica(), frame);
   TakeHealth(peer->replica(), frame.head());
   self_.memory.SetLevelOf(peer->replica(), static_cast<MemoryLevel>(frame.head().memory),

@@ -123,7 +123,8 @@ void WorkerCuts::Hold(uint64_t id, absl::Duration limit) {
     if (shard == nullptr || shard->serving() == nullptr || shard->serving()->phase().closed)
       continue;
     ShardReplica& replica = shard->replica();
-    cut.shards[replica.shard()] = {replica.HoldBack(), replica.view().entry.lineage};
+    replica.HoldBack();
+    cut.shards[replica.shard()] = {replica.OpenView(), replica.view().entry.lineage};
   }
   held_ = id;
   auto late = self_.host.timer().afterDelay(ToKj(std::min(limit, kHoldLimitMax)));
