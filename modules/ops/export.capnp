@@ -134,7 +134,7 @@ struct BackupManifest {
     crc32c @2 :UInt32;  # Of all its actors, also those that only the base has.
     blocks @3 :List(Block) $Codec.max("UINT32_MAX");  # Only the size of the manifest limits them.
   }
-  struct Block $Codec.type("Manifest::Block") {
+  struct Block $Codec.type("FileBlock") {
     # Of sorted actors, and tombstones for those that only the base has.
     offset @0 :UInt64;
     bytes @1 :UInt32;

@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "troupe/actors/replication/replica_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -80,16 +79,12 @@ bool IsWorthContinuing(const BackupChain& chain) {
 }
 
 StoredBackup::Pages PagesOf(const BackupChain& chain, ShardId shard) {
-  return [merged = std::make_shared<MergedShard>(chain, shard), file = chain.front(), shard,
-          crc32c = std::make_shared<uint32_t>()]() -> std::optional<Updates> {
-    std::string page;
-    page.reserve(2 * kChunkBytes);
-    for (; merged->get() != nullptr && page.size() < kChunkBytes; merged->Next())
-      merged->get()->AppendTo(page);
-    *crc32c = ChecksumOfBytes(page, *crc32c);
-    if (!page.empty()) return Updates(std::move(page));
-    if (*crc32c != file->manifest().shards.at(shard).crc32c) file->ThrowDamaged();
-    return std::nullopt;
+  return [merged = std::make_shared<MergedShard>(LayersOf(chain, shard)), file = chain.front(),
+          shard, crc32c = std::make_shared<uint32_t>()]() -> std::optional<Updates> {
+    auto page = merged->TakePage();
+    if (page) *crc32c = ChecksumOfBytes(page->bytes(), *crc32c);
+    if (!page && *crc32c != file->manifest().shards.at(shard).crc32c) file->ThrowDamaged();
+    return page;
   };
 }
 
@@ -165,12 +160,7 @@ void BackupWriter::Begin() {
 }
 
 uint64_t BackupWriter::Append(std::string_view bytes) {
-  if (!WriteBackupBytes(file_.get(), bytes)) ThrowUnwritable(directory_);
-  // A node may share this disk, and its calls would wait behind one large flush at the end.
-  if (sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) !=
-          0 &&
-      (errno == EIO || errno == ENOSPC || errno == EDQUOT))
-    ThrowUnwritable(directory_);
+  if (!WriteAndBeginFlush(file_.get(), bytes)) ThrowUnwritable(directory_);
   return std::exchange(size_, size_ + bytes.size());
 }
 

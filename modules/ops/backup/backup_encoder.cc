@@ -13,28 +13,14 @@ void BackupEncoder::Take(ShardId id, const Updates& page) {
   OpenShard& shard = open_.try_emplace(id, base_, id).first->second;
   uint32_t& crc32c = manifest_.shards[id].crc32c;
   crc32c = ChecksumOfBytes(page.bytes(), crc32c);
-  for (const ActorUpdate& image : page) {
-    AddTombstones(id, &image.actor);
-    const ActorUpdate* old = shard.base.get();
-    const bool known = old != nullptr && ActorView::Equal()(old->actor, image.actor);
-    if (!known || old->state != image.state || old->books != image.books) Add(id, image);
-    if (known) shard.base.Next();
-  }
+  for (const ActorUpdate& image : page)
+    shard.since_base.Next(&image, [&](const ActorUpdate& change) { Add(id, change); });
 }
 
 void BackupEncoder::End(ShardId id) {
-  AddTombstones(id, nullptr);
+  open_.at(id).since_base.Next(nullptr, [&](const ActorUpdate& change) { Add(id, change); });
   WriteBlock(id);
   open_.erase(id);
-}
-
-// Notes that the actors of the base are gone, up to `before` or, if that is null, to the end.
-void BackupEncoder::AddTombstones(ShardId id, const ActorView* before) {
-  for (MergedShard& base = open_.at(id).base;
-       base.get() != nullptr &&
-       (before == nullptr || ActorView::Less()(base.get()->actor, *before));
-       base.Next())
-    Add(id, {.actor = base.get()->actor, .kind = ActorUpdate::Kind::kTombstone});
 }
 
 void BackupEncoder::Add(ShardId id, const ActorUpdate& update) {
@@ -47,8 +33,7 @@ void BackupEncoder::Add(ShardId id, const ActorUpdate& update) {
 void BackupEncoder::WriteBlock(ShardId id) {
   std::string& block = open_.at(id).block;
   if (block.empty()) return;
-  manifest_.shards[id].blocks.push_back(
-      {Append(block), static_cast<uint32_t>(block.size()), ChecksumOfBytes(block)});
+  manifest_.shards[id].blocks.push_back(FileBlock::Of(Append(block), block));
   block.clear();
 }
 
@@ -56,7 +41,8 @@ void BackupEncoder::AppendManifest(BackupInfo info, StoredBlobs blobs) {
   manifest_.info = std::move(info);
   manifest_.blobs = std::move(blobs);
   if (!base_.empty()) manifest_.base = base_.front()->manifest().info.id;
-  Append(manifest_.Encode());
+  Append(BlockFile::WithFooter(manifest_.Encode(), BlockFile::Kind::kBackup,
+                               manifest_.info.format_level));
 }
 
 }  // namespace troupe

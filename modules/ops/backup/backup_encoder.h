@@ -31,12 +31,11 @@ class BackupEncoder : public BackupSink {
 
  private:
   struct OpenShard {
-    OpenShard(const BackupChain& chain, ShardId shard) : base(chain, shard) {}
-    MergedShard base;
+    OpenShard(const BackupChain& chain, ShardId shard) : since_base(LayersOf(chain, shard)) {}
+    ShardDifference since_base;
     std::string block;
   };
 
-  void AddTombstones(ShardId shard, const ActorView* before);
   void Add(ShardId shard, const ActorUpdate& update);
   void WriteBlock(ShardId shard);
 

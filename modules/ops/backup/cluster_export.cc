@@ -94,6 +94,13 @@ bool MissesANode(const ClusterState& before, const ClusterState& now) {
 
 }  // namespace
 
+std::map<ShardId, ActorId> AddressesOfAllBut(const std::set<uint64_t>& left_out,
+                                             const ClusterState& map) {
+  std::map<ShardId, ActorId> shards = AddressesWithout(left_out, map);
+  RequireAllTypes(map, shards, left_out);
+  return shards;
+}
+
 Task<BackupInfo> ClusterExport::Run() {
   const auto& clock = ClientAccess(client_).host().clock();
   absl::Duration pause, lost;
@@ -150,8 +157,7 @@ Task<void> ClusterExport::AwaitCalm(SharedMap before, absl::Duration quiet, absl
 void ClusterExport::ChooseShards() {
   const SharedMap map = ClientAccess(client_).map();
   if (options_.without_memory_only) left_out_.merge(MemoryOnlyBesideDisks(*map));
-  std::map<ShardId, ActorId> shards = AddressesWithout(left_out_, *map);
-  RequireAllTypes(*map, shards, left_out_);
+  std::map<ShardId, ActorId> shards = AddressesOfAllBut(left_out_, *map);
   missing_shards_ = std::erase_if(shards, [&map](const auto& shard) {
     return map->IsOnDisk() && !map->IsDurable(shard.first) && map->shards[shard.first].primary == 0;
   });

@@ -23,6 +23,11 @@ namespace troupe {
 inline constexpr absl::Duration kHoldLimitDefault = absl::Milliseconds(80);
 inline constexpr absl::Duration kHoldLimitMax = absl::Seconds(5);
 
+// Returns an actor of each shard that can have other types than `left_out`. Throws FAILED if a copy
+// of these shards would lack a type, because no node hosts it.
+std::map<ShardId, ActorId> AddressesOfAllBut(const std::set<uint64_t>& left_out,
+                                             const ClusterState& map);
+
 struct ExportProgress {  // Of the present attempt.
   size_t shards = 0;
   size_t shards_copied = 0;

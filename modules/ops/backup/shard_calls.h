@@ -19,6 +19,7 @@ inline constexpr uint16_t kExportMethod = 26;  // For `troupe backup` (export.ca
 inline constexpr uint16_t kImportMethod = 27;  // For `troupe restore` (export.capnp).
 inline constexpr uint16_t kTraceMethod =
     28;  // For an actor's latest calls, and for waits (trace.capnp).
+inline constexpr uint16_t kFeedMethod = 32;  // For `troupe archive` (feed.capnp).
 
 class ShardCalls {
  public:

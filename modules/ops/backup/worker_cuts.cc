@@ -5,12 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/cluster.codec.h"
-#include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/shard_calls.h"
-#include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/export.codec.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
@@ -41,9 +38,7 @@ Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId en
   int steps = 0;
   store.Scan(view, [&](const ActorId& actor, const StoredActor* stored) {
     if (actor >= end) return false;
-    // A restore makes the rows for waking itself.
-    const bool wanted =
-        stored != nullptr && !WakeRowId::Decode(actor) && actor != RowOfLastBackup();
+    const bool wanted = stored != nullptr && IsWorthCopying(actor);
     ActorUpdate image{.actor = actor};
     if (wanted) image = {.actor = actor, .state = *stored->state, .books = stored->books};
     if (++steps > kPageStepsMax ||
@@ -90,10 +85,7 @@ void WorkerCuts::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
       ListShards(cuts_.at(id), out);
       break;
     case wire::ExportRequest::RELEASE:
-      if (held_ == id) {
-        cuts_.at(id).in_time = true;
-        EndHold();
-      }
+      if (hold_.Release(id) && cuts_.contains(id)) cuts_.at(id).in_time = true;
       if (!cuts_.contains(id) || !cuts_.at(id).in_time) break;
       cuts_.at(id).used = self_.Now();
       ListShards(cuts_.at(id), out);
@@ -106,7 +98,7 @@ void WorkerCuts::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
       break;
     }
     case wire::ExportRequest::FORGET:
-      if (held_ == id) EndHold();
+      hold_.Release(id);
       cuts_.erase(id);
       break;
   }
@@ -114,34 +106,15 @@ void WorkerCuts::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
 }
 
 void WorkerCuts::Hold(uint64_t id, absl::Duration limit) {
-  EndHold();
+  hold_.Begin(id, limit);
   if (cuts_.size() >= kCutsMax)
     cuts_.erase(std::ranges::min_element(cuts_, {}, [](auto& cut) { return cut.second.used; }));
   Cut& cut = cuts_[id];
   cut.used = self_.Now();
-  for (const auto& shard : local_shards_.all()) {
-    if (shard == nullptr || shard->serving() == nullptr || shard->serving()->phase().closed)
-      continue;
-    ShardReplica& replica = shard->replica();
-    replica.HoldBack();
-    cut.shards[replica.shard()] = {replica.OpenView(), replica.view().entry.lineage};
+  for (const auto& [shard, batch] : hold_.shards()) {
+    ShardReplica& replica = local_shards_.Find(shard)->replica();
+    cut.shards[shard] = {replica.OpenView(), replica.view().entry.lineage};
   }
-  held_ = id;
-  auto late = self_.host.timer().afterDelay(ToKj(std::min(limit, kHoldLimitMax)));
-  limit_ = late.then([this] { EndHold(); }).eagerlyEvaluate(nullptr);
-}
-
-void WorkerCuts::EndHold() {
-  if (!held_) return;
-  for (const auto& [id, cut] : cuts_.at(*std::exchange(held_, std::nullopt)).shards) {
-    if (LocalShard* shard = FindInEpoch(id, cut))
-      shard->Do([&](auto& out) { shard->replica().EndHold(self_.Now(), out); });
-  }
-}
-
-LocalShard* WorkerCuts::FindInEpoch(ShardId id, const Shard& cut) const {
-  LocalShard* const shard = local_shards_.Find(id);
-  return shard != nullptr && shard->replica().epoch() == cut.view->batch().epoch ? shard : nullptr;
 }
 
 void WorkerCuts::ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const {
@@ -181,7 +154,7 @@ void WorkerCuts::AnswerPage(ServingShard& shard, wire::ExportRequest::Reader req
 }
 
 void WorkerCuts::ForgetUnused(absl::Time now) {
-  if (cuts_.empty() || held_) return;
+  if (cuts_.empty() || hold_.is_held()) return;
   if (self_.memory.level() >= MemoryLevel::kExhausted) return cuts_.clear();
   std::erase_if(cuts_, [now](const auto& cut) { return now >= cut.second.used + kUnusedCutKept; });
 }

@@ -6,16 +6,15 @@
 #include <map>
 #include <memory>
 
-#include "troupe/actors/worker/local_shards.h"
-#include "troupe/actors/worker/worker_self.h"
+#include "troupe/ops/backup/worker_hold.h"
 #include "troupe/ops/export.capnp.h"
 
 namespace troupe {
 
 class WorkerCuts {
  public:
-  WorkerCuts(const WorkerSelf& self, LocalShards& local_shards)
-      : self_(self), local_shards_(local_shards) {}
+  WorkerCuts(const WorkerSelf& self, LocalShards& local_shards, WorkerHold& hold)
+      : self_(self), local_shards_(local_shards), hold_(hold) {}
 
   void Answer(ServingShard& shard, kj::Own<InboundCall>& call);
   void ForgetUnused(absl::Time now);
@@ -32,17 +31,14 @@ class WorkerCuts {
   };
 
   void Hold(uint64_t id, absl::Duration limit);
-  void EndHold();
-  LocalShard* FindInEpoch(ShardId shard, const Shard& cut) const;
   void ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const;
   void AnswerPage(ServingShard& shard, wire::ExportRequest::Reader request,
                   kj::Own<InboundCall>& call);
 
   const WorkerSelf& self_;
   LocalShards& local_shards_;
+  WorkerHold& hold_;
   std::map<uint64_t, Cut> cuts_;
-  std::optional<uint64_t> held_;  // The cut whose shards are held back.
-  kj::Promise<void> limit_ = nullptr;
 };
 
 }  // namespace troupe

@@ -155,7 +155,8 @@ kj::Own<ActorBase> ActorChecks::LoadState(const ActorUpdate& image) {
 ActorChecks::RowsById ActorChecks::ReadRowsOf(const ActorId& owner) const {
   const IdRange range = IdRange::RowsBeforeCold(owner);
   RowsById rows;
-  for (MergedShard merged(backup_.chain, position_.shard, range.first);
+  for (MergedShard merged(LayersOf(backup_.chain, position_.shard), MergedShard::Result::kImages,
+                          range.first);
        merged.get() != nullptr && ActorView::Less()(merged.get()->actor, range.end); merged.Next())
     AddHotRow(*merged.get(), rows);
   return rows;

@@ -8,6 +8,7 @@
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/backup/worker_cuts.h"
+#include "troupe/ops/backup/worker_feed.h"
 #include "troupe/ops/check/backup_check.h"
 #include "troupe/ops/config/settings_file.h"
 #include "troupe/ops/spans/span_export.h"
@@ -56,7 +57,9 @@ class OpsOfWorker final : public WorkerExtension {
   explicit OpsOfWorker(const WorkerParts& parts)
       : self_(parts.self),
         local_shards_(parts.local_shards),
-        cuts_(self_, parts.local_shards),
+        hold_(self_, parts.local_shards),
+        cuts_(self_, parts.local_shards, hold_),
+        feed_(self_, parts.local_shards, hold_),
         tracer_(self_.host.clock()) {}
 
  private:
@@ -64,6 +67,8 @@ class OpsOfWorker final : public WorkerExtension {
     auto call = kj::mv(offered);
     if (call->header().method_id == kExportMethod)
       return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
+    if (call->header().method_id == kFeedMethod)
+      return FailIfMalformed(call, [&] { feed_.Answer(shard, call); });
     if (call->header().method_id == kImportMethod)
       return FailIfMalformed(call, [&] { Import(self_, shard, call); });
     FailIfMalformed(call, [&] { AnswerTrace(shard, call); });
@@ -74,6 +79,7 @@ class OpsOfWorker final : public WorkerExtension {
     self_.tracer = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }
+  void OnPlannedMoves(std::vector<WantedMove>& moves) override { feed_.PostponeMoves(moves); }
   bool Traces(const ActorId& actor) const override { return tracer_.traces(actor); }
   void Trace(kj::Own<InboundCall>& call) override {
     const auto* by = std::get_if<ActorCall>(&call->header().id);
@@ -81,6 +87,7 @@ class OpsOfWorker final : public WorkerExtension {
   }
   void Tick(absl::Time now) override {
     cuts_.ForgetUnused(now);
+    feed_.Tick(now);
     if (self_.tracer != this) return;
     tracer_.ForgetUnasked();
     if (!tracer_.traces_any()) self_.tracer = nullptr;
@@ -95,7 +102,9 @@ class OpsOfWorker final : public WorkerExtension {
 
   WorkerSelf& self_;
   const LocalShards& local_shards_;
+  WorkerHold hold_;
   WorkerCuts cuts_;
+  WorkerFeed feed_;
   CallTracer tracer_;
 };
 
@@ -163,6 +172,7 @@ void Ops::AddMethods(FrameworkMethods& methods) const {
   using enum FrameworkMethod::Flags;
   methods.Add(*this, {kExportMethod, "a backup", kOpenToOperators | kWhileClosed | kReadOnly});
   methods.Add(*this, {kImportMethod, "a restore", kOpenToOperators | kWhileClosed | kLargeParams});
+  methods.Add(*this, {kFeedMethod, "an archive", kOpenToOperators | kWhileClosed | kReadOnly});
   methods.Add(*this, {kTraceMethod, "a trace", kOpenToOperators});
 }
 

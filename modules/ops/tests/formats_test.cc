@@ -59,7 +59,8 @@ TEST(OpsFormats, OfAManifest) {
                           .base = {10, 11},
                           .shards = {{6, {12, {{13, 14, 15}, {16, 17, 18}}}}, {8, {}}},
                           .blobs = {"blobs", {19}}};
-  EXPECT_EQ(Hex(manifest.Encode()),
+  EXPECT_EQ(Hex(BlockFile::WithFooter(manifest.Encode(), BlockFile::Kind::kBackup,
+                                      manifest.info.format_level)),
             "00000000230000000000000001000a00050000000000000024000000020000002800000002000000"
             "2c0000000200000041000000370000003900000007000000290000002a0000002d0000000d000000"
             "00000000000000002100000022000000250000000600000001000000000000000200000000000000"
