@@ -3,8 +3,8 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <algorithm>
 
+#include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -35,14 +35,7 @@ namespace {
 
 constexpr size_t kRefusedShown = 10;
 constexpr int kExitIncomplete = 3;  // The backup is stored and can be restored, but is not whole.
-constexpr const char* kPipePath = "-";
 constexpr auto kLookAtUploadEvery = 50 * kj::MILLISECONDS;
-
-// The backup that `restore` or `backup --verify` reads.
-struct BackupSource {
-  std::string path;
-  std::string temp_dir = DefaultDirectoryForBackups();
-};
 
 struct BackupRequest {
   ClusterAccess cluster;
@@ -53,14 +46,6 @@ struct BackupRequest {
   int keep = 0;  // 0 keeps all.
   ExportOptions options;
 };
-
-BackupOnDisk OpenBackup(const BackupSource& source, Progress& progress) {
-  if (source.path != kPipePath) return BackupOnDisk::Open(source.path);
-  if (::isatty(STDIN_FILENO) == 1) throw Failed("expected a backup from a pipe, got a terminal");
-  progress.Begin("receiving the backup", Megabytes(0));
-  return ReceiveBackup(STDIN_FILENO, "the standard input", source.temp_dir,
-                       [&progress](uint64_t bytes) { progress.Set(Megabytes(bytes)); });
-}
 
 // Returns the same backup, which shows how far it has been read. Readers take the shards in order.
 StoredBackup WithProgress(const StoredBackup& backup, Progress& progress) {
@@ -90,13 +75,14 @@ int WarnIfIncomplete(const BackupInfo& info) {
 }
 
 // Reads the whole backup, and says what it has.
-void Verify(const BackupOnDisk& stored, const BlobSupport& support, Progress& progress) {
+void Verify(const OpenedBackup& stored, const BlobSupport& support, Progress& progress) {
   progress.Begin("checking actors");
   const BackupContents contents = BackupContents::Of(WithProgress(stored.backup, progress));
   const auto calls = std::ranges::count_if(contents.letters, &OpenLetter::is_call);
-  const BlobSum blobs = support.Verify(stored, progress);
+  const BlobSum blobs =
+      stored.with_blobs ? support.Verify(*stored.with_blobs, progress) : BlobSum();
   progress.End();
-  std::cout << stored.file->path()
+  std::cout << stored.name
             << (stored.backup.info.lacks.empty() ? " is whole: " : " is incomplete: ")
             << contents.actors << " actors, " << calls << " calls under way, " << blobs.blobs
             << " blobs, " << Megabytes(contents.bytes + blobs.bytes) << ", "
@@ -170,7 +156,7 @@ int BackUpToDirectory(const BackupRequest& request, const BlobSupport& support) 
   const BackupInfo info = Export(connection, request.options, *writer, *blobs, progress).info;
   const std::string file = writer->Finish(info, blobs->copied());
   std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
-  offload([&] { Verify(BackupOnDisk::Open(file), support, progress); });
+  offload([&] { Verify(OpenBackup({file}, nullptr, progress), support, progress); });
   if (!info.lacks.empty()) {
     if (request.keep > 0)
       std::cout << "deleted no old backups, because this one is incomplete" << std::endl;
@@ -308,7 +294,7 @@ struct RestoreRequest {
 
 // Refuses, before anything has changed, a restore that would end in an error or without actors.
 void RefuseWrongBackup(Connection& connection, const RestoreRequest& request,
-                       const BackupOnDisk& stored, const ClusterRestore& restore) {
+                       const OpenedBackup& stored, const ClusterRestore& restore) {
   const BackupInfo& info = stored.backup.info;
   if (request.releases &&
       (info.restoration.is_copy ||
@@ -318,9 +304,9 @@ void RefuseWrongBackup(Connection& connection, const RestoreRequest& request,
         kCopyIsNoService));
   }
   const std::string& path = request.source.path;
-  if (restore.backup_is_empty() && path != stored.file->path() && path != kPipePath &&
-      info.cluster == ClientAccess(connection.client).map()->cluster) {
-    throw Failed(absl::StrCat("the newest backup, ", stored.file->path(),
+  if (restore.backup_is_empty() && std::filesystem::is_directory(path) &&
+      request.source.at.empty() && info.cluster == ClientAccess(connection.client).map()->cluster) {
+    throw Failed(absl::StrCat("the newest backup, ", stored.name,
                               ", has no actors, and this cluster has made it itself. To restore "
                               "a cluster that was lost, name the last file from before the loss"));
   }
@@ -336,15 +322,17 @@ int ReportRefused(const std::map<ActorId, std::string>& refused) {
   return 1;
 }
 
-int Restore(const RestoreRequest& request, const BlobSupport& support, const WorkReaders& readers) {
+int Restore(const RestoreRequest& request, const ModuleCommands& modules) {
+  const BlobSupport& support = *modules.blobs;
   const auto& [cluster, source, given, only, may_mix, releases] = request;
   RestoreOptions options = given;
   Progress progress;
-  if (source.path == kPipePath && !may_mix) {  // Before hours of download.
+  if ((source.path == kPipePath || source.path.starts_with("rclone:")) &&
+      !may_mix) {  // Before hours of download.
     Connection early(cluster);
     RefuseLiveData(early);
   }
-  const BackupOnDisk stored = OpenBackup(source, progress);
+  const OpenedBackup stored = OpenBackup(source, modules.open_archive, progress);
   Connection connection(cluster);
   if (!only.empty()) {
     const auto actor = ActorNamed(only, *ClientAccess(connection.client).map());
@@ -357,11 +345,11 @@ int Restore(const RestoreRequest& request, const BlobSupport& support, const Wor
   ClusterRestore restore(connection.client, backup, std::move(options));
   RefuseWrongBackup(connection, request, stored, restore);
   WarnIfIncomplete(stored.backup.info);
-  if (only.empty()) support.Verify(stored, progress);
+  if (only.empty() && stored.with_blobs) support.Verify(*stored.with_blobs, progress);
   restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
     std::cout << "the shards are closed: calls wait until the restore is done" << std::endl;
-    support.Restore(connection, stored, progress);
+    if (stored.with_blobs) support.Restore(connection, *stored.with_blobs, progress);
   }
   progress.Begin("restoring actors");
   const auto [actors, calls, refused, left_out, skipped_shards] =
@@ -371,7 +359,7 @@ int Restore(const RestoreRequest& request, const BlobSupport& support, const Wor
   // The event loop must keep the connections alive while a large backup is read.
   ClientAccess(connection.client)
       .host()
-      .Offload([&] { work = restore.CountWork(readers); })
+      .Offload([&] { work = restore.CountWork(modules.work_readers); })
       .wait(connection.wait_scope());
   progress.End();
   if (skipped_shards > 0) {
@@ -381,7 +369,7 @@ int Restore(const RestoreRequest& request, const BlobSupport& support, const Wor
               << std::endl;
   }
   std::cout << "restored " << actors - std::min<uint64_t>(actors, refused.size()) << " actors and "
-            << calls << " calls under way from " << stored.file->path() << std::endl;
+            << calls << " calls under way from " << stored.name << std::endl;
   for (const auto& [id, name] : left_out)
     std::cout << "left out the actors of " << name << std::endl;
   if (!only.empty()) {
@@ -403,8 +391,7 @@ Flags FlagsWithPath(const std::string& name, ClusterAccess& cluster, BackupSourc
   flags.Words(
       absl::StrCat(name, ": expected one directory, got"),
       [&source](const std::string& word) { return std::exchange(source.path, word).empty(); });
-  flags.Text("temp-dir", "DIR", source.temp_dir,
-             "Where a backup from the standard input is kept while it is read. Or set TMPDIR.");
+  source.AddFlags(flags);
   return flags;
 }
 
@@ -423,7 +410,8 @@ absl::Status CheckBackupRequest(const BackupRequest& request, bool verify) {
   return absl::OkStatus();
 }
 
-int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& support) {
+int RunBackup(const std::vector<std::string>& arguments, const ModuleCommands& modules) {
+  const BlobSupport& support = *modules.blobs;
   BackupRequest request;
   BackupSource source;
   bool verify = false;
@@ -456,10 +444,12 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   absl::Status read = flags.Read(arguments);
   request.path = source.path;
   if (read.ok()) read = CheckBackupRequest(request, verify);
+  if (read.ok() && !verify && !source.at.empty())
+    read = absl::InvalidArgumentError("backup: --at is only for --verify");
   if (!read.ok()) return RefuseArguments(read);
   if (verify) {
     Progress progress;
-    const BackupOnDisk stored = OpenBackup(source, progress);
+    const OpenedBackup stored = OpenBackup(source, modules.open_archive, progress);
     Verify(stored, support, progress);
     return WarnIfIncomplete(stored.backup.info);
   }
@@ -470,9 +460,9 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   return pipes ? BackUpToPipe(request, support) : BackUpToDirectory(request, support);
 }
 
-int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& support,
-               const WorkReaders& readers) {
+int RunRestore(const std::vector<std::string>& arguments, const ModuleCommands& modules) {
   RestoreRequest request;
+  request.source.changes_cluster = true;
   auto& [cluster, source, options, only, may_mix, releases] = request;
   bool give_up = false;
   Flags flags = FlagsWithPath("restore", cluster, source);
@@ -507,7 +497,7 @@ int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& sup
   if (!read.ok()) return RefuseArguments(read);
   if (give_up) return GiveUpRestore(cluster);
   may_mix |= !only.empty();  // Whoever names one actor means a cluster that is in use.
-  return Restore(request, support, readers);
+  return Restore(request, modules);
 }
 
 }  // namespace
@@ -560,8 +550,8 @@ std::vector<std::shared_ptr<const TypeSchema>> FetchSchemas(Connection& connecti
 }
 
 int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
-                     const BlobSupport& support, const WorkReaders& readers) {
-  return name == "backup" ? RunBackup(arguments, support) : RunRestore(arguments, support, readers);
+                     const ModuleCommands& modules) {
+  return name == "backup" ? RunBackup(arguments, modules) : RunRestore(arguments, modules);
 }
 
 }  // namespace troupe

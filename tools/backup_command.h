@@ -8,10 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "blob_support.h"
+#include "module_commands.h"
 #include "troupe/http/json/type_schema.h"
 #include "troupe/ops/backup/cluster_export.h"
-#include "troupe/ops/backup/waiting_work.h"
 
 namespace troupe {
 
@@ -29,6 +28,6 @@ std::vector<std::shared_ptr<const TypeSchema>> FetchSchemas(Connection& connecti
 // `name` is "backup" or "restore". Returns 0, or 2 if the arguments are not valid. Throws
 // kj::Exception if anything could not be copied.
 int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
-                     const BlobSupport& support, const WorkReaders& readers);
+                     const ModuleCommands& modules);
 
 }  // namespace troupe

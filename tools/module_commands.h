@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "backup_source.h"
 #include "blob_support.h"
 #include "call_command.h"
 #include "connection.h"
@@ -50,6 +51,7 @@ struct ModuleCommands {
   // Branches for the `case` statement that completes arguments in a shell (completion.cc).
   std::string completion;
   std::unique_ptr<BlobSupport> blobs = RefuseBlobs();
+  OpenArchive open_archive;          // Null without the module `archive`.
   WorkReaders work_readers;          // For what `troupe restore` says will happen.
   SavepointJudges savepoint_judges;  // For `troupe sql`.
   // Runs `troupe actors workflows`, and returns the exit code. Null without the module `workflows`.
@@ -57,9 +59,10 @@ struct ModuleCommands {
 };
 
 // Each of these is defined in the folder command/ of its module.
+void AddArchiveCommands(ModuleCommands& modules);
 void AddComputeCommands(ModuleCommands& modules);
 void AddRemindersCommands(ModuleCommands& modules);
-void AddSqlCommands(ModuleCommands& modules);  // After the modules that add savepoint_judges.
+void AddSqlCommands(ModuleCommands& modules);  // After those that add judges and archives.
 void AddTransactionsCommands(ModuleCommands& modules);
 void AddWorkflowsCommands(ModuleCommands& modules);
 void AddCompensateCommand(ModuleCommands& modules);   // Of the module `workflows`, too.

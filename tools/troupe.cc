@@ -58,7 +58,8 @@ struct OptionalCommand {
 constexpr OptionalCommand kOptionalCommands[] = {
     {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
     {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
-    {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"}};
+    {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"},
+    {"archive", "archive"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -84,9 +85,10 @@ constexpr const char* kCommands = R"(
 {sql}
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
+{archive}
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. The cluster is then held: it only serves reads.
-                           --without TYPE leaves a type out
+                           --without TYPE leaves a type out, and --at TIME chooses an archive's point
   restore --give-up        ends an interrupted restore, without the actors that are missing
   release --as-service     lets a restored cluster run in place of the one that was backed up
   release --as-copy        lets it run as a copy, which reaches only the hosts of --allow
@@ -292,7 +294,7 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
   add({"salvage"}, RunSalvageCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
   add({"backup", "restore"}, [&modules](const std::string& name, const Arguments& rest) {
-    return RunBackupCommand(name, rest, *modules.blobs, modules.work_readers);
+    return RunBackupCommand(name, rest, modules);
   });
   return out;
 }
@@ -390,6 +392,9 @@ int Run(const Arguments& arguments, const ModuleCommands& modules) {
 // CMakeLists.txt defines one of these macros for each module that is built and has commands.
 ModuleCommands CommandsOfBuiltModules() {
   ModuleCommands modules;
+#ifdef TROUPE_HAS_ARCHIVE
+  AddArchiveCommands(modules);
+#endif
 #ifdef TROUPE_HAS_COMPUTE
   AddComputeCommands(modules);
 #endif

@@ -29,6 +29,8 @@ int SpawnChild(ProcessOptions& options, std::initializer_list<int> kept, pid_t& 
   // Duplicating a descriptor onto itself only clears its close-on-exec flag.
   for (const int fd : kept) ::posix_spawn_file_actions_adddup2(&actions, fd, fd);
   if (options.input >= 0) ::posix_spawn_file_actions_adddup2(&actions, options.input, 0);
+  if (options.output >= 0) ::posix_spawn_file_actions_adddup2(&actions, options.output, 1);
+  if (options.errors >= 0) ::posix_spawn_file_actions_adddup2(&actions, options.errors, 2);
   posix_spawnattr_t attributes;
   ::posix_spawnattr_init(&attributes);
   sigset_t all;

@@ -23,6 +23,8 @@ struct ProcessOptions {
   int channel_type;                         // Such as SOCK_STREAM.
   int input = -1;                           // Its standard input, if not that of the parent.
   std::vector<std::string> variables = {};  // NAME=VALUE, beside those of the parent.
+  int output = -1;  // Its standard output and error, if not those of the parent.
+  int errors = -1;
 };
 
 class ChildProcess {

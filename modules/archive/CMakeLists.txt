@@ -1,0 +1,1 @@
+troupe_module(archive MODULES http ops MODULE_HEADERS archive_index.h archive_name.h retention.h)

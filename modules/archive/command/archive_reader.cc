@@ -1,0 +1,65 @@
+#include "archive_reader.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <utility>
+
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+ArchiveReader::ArchiveReader(const std::string& location, const std::string& temp_dir) {
+  ArchiveStore::At(location, temp_dir);  // Refuses a malformed location before anything is made.
+  if (ArchiveStore::IsRemote(location)) {
+    fetched_ = temp_dir + "/troupe-archive-XXXXXX";
+    if (::mkdtemp(fetched_.data()) == nullptr) ThrowUnwritable(temp_dir);
+  }
+  store_ = ArchiveStore::At(location, fetched_);
+}
+
+ArchiveReader::~ArchiveReader() {
+  std::error_code ignored;
+  if (!fetched_.empty()) std::filesystem::remove_all(fetched_, ignored);
+}
+
+PointFiles ArchiveReader::Open(const std::vector<ArchiveName>& names) const {
+  KJ_DEFER(store_->DropCopies(PathsOf(names)));
+  return store_->Open(names);
+}
+
+ArchivePoint ArchiveReader::PointAt(absl::Time at) const {
+  for (std::vector<ArchiveName> tried;;) {
+    const ArchiveIndex index = ReadIndex();
+    const std::vector<ArchiveName> chain = index.ChainOf(index.PointAt(at, location()));
+    try {
+      return ArchivePoint(Open(chain));
+    } catch (const kj::Exception&) {
+      // The archiver may have merged and deleted files since they were listed.
+      if (!tried.empty()) throw;
+      tried = chain;
+    }
+  }
+}
+
+PointFiles ArchiveReader::StepsAfter(absl::Time at, Id128 id) const {
+  const ArchiveIndex listed(store_->List(ArchiveName::FolderOfChangesFrom(at)));
+  std::vector<ArchiveName> steps;
+  for (absl::Time from = at;; from = steps.back().to) {
+    const ArchiveName* best = nullptr;
+    // The points of a former archiver may lead nowhere.
+    for (const ArchiveName& name : listed.files()) {
+      if (name.from == from && (best == nullptr || name.writer >= best->writer)) best = &name;
+    }
+    if (best == nullptr) break;
+    steps.push_back(*best);
+  }
+  PointFiles files = Open(steps);
+  const auto is_foreign = [&id](const auto& file) {
+    return file->manifest().parent != std::exchange(id, file->manifest().id);
+  };
+  files.erase(std::ranges::find_if(files, is_foreign), files.end());
+  return files;
+}
+
+}  // namespace troupe
