@@ -37,6 +37,26 @@ std::vector<absl::Time> ArchiveIndex::WholePoints() const {
   return out;
 }
 
+std::vector<absl::Time> ArchiveIndex::BrokenPoints() const {
+  std::vector<absl::Time> out;
+  for (const auto& [at, way] : points_) {
+    if (!way) out.push_back(at);
+  }
+  return out;
+}
+
+std::span<const ArchiveName> ArchiveIndex::FilesTo(absl::Time point) const {
+  const auto found = std::ranges::equal_range(files_, point, {}, &ArchiveName::to);
+  return {found.begin(), found.end()};
+}
+
+const ArchiveName* ArchiveIndex::LastFileOf(absl::Time point) const {
+  const std::span<const ArchiveName> files = FilesTo(point);
+  if (files.empty()) return nullptr;
+  const std::optional<Way>& way = points_.at(point);
+  return way ? &files_[way->last] : &files.front();
+}
+
 std::vector<ArchiveName> ArchiveIndex::ChainOf(absl::Time point) const {
   std::vector<ArchiveName> chain;
   for (auto at = points_.find(point); at != points_.end(); at = points_.find(chain.back().from)) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,11 @@ class ArchiveIndex {
 
   // The points that have all their files, the oldest first.
   std::vector<absl::Time> WholePoints() const;
+  std::vector<absl::Time> BrokenPoints() const;  // The others that a name has.
+  // The files that lead to this point, the longest step first.
+  std::span<const ArchiveName> FilesTo(absl::Time point) const;
+  // That of ChainOf(). For a broken point, its longest step. Null if no file leads to the point.
+  const ArchiveName* LastFileOf(absl::Time point) const;
   // Returns the fewest files that make up the point, its base first. Empty if one is missing.
   std::vector<ArchiveName> ChainOf(absl::Time point) const;
   // Returns the last point at or before `at`. Throws FAILED if there is none, or if a file of it is

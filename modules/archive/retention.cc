@@ -1,6 +1,7 @@
 #include "troupe/archive/retention.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string>
 
@@ -9,8 +10,9 @@ namespace {
 
 constexpr absl::Duration kSecondsKept = absl::Hours(1);
 constexpr absl::Duration kMinutesKept = absl::Hours(24);
-// So a restore reads at most 168 hours, 59 minutes and 59 seconds, and erased actors leave in time.
-constexpr absl::Duration kBaseAgeMax = absl::Hours(24 * 7);
+// So a restore reads at most 144 hours, 60 minutes, and the seconds that are not merged yet. And an
+// erased actor leaves within a week after the kept span.
+constexpr absl::Duration kBaseAgeMax = absl::Hours(24 * 6);
 
 int64_t PeriodOf(absl::Time at, absl::Duration period) { return (at - absl::UnixEpoch()) / period; }
 
@@ -30,6 +32,21 @@ std::optional<FilesToMerge> FilesOfOnePeriod(std::span<const SizedFile> chain,
     if (end - first > 1) return FilesToMerge{first, end - first};
   }
   return std::nullopt;
+}
+
+// A point stays if it is the one that a time of the kept span leads to.
+void KeepPoints(const std::vector<absl::Time>& points, absl::Time oldest,
+                std::set<absl::Time>& kept) {
+  const absl::Time now = points.back();
+  for (size_t i = 0; i + 1 < points.size(); ++i) {
+    const absl::Time next = points[i + 1];
+    const auto ends = [&](absl::Duration period) {
+      return PeriodOf(points[i], period) != PeriodOf(next, period);
+    };
+    if (next > oldest && (next > now - kSecondsKept || ends(absl::Hours(1)) || i == 0 ||
+                          (next > now - kMinutesKept && ends(absl::Minutes(1)))))
+      kept.insert(points[i]);
+  }
 }
 
 }  // namespace
@@ -53,20 +70,15 @@ std::vector<ArchiveName> UnneededFiles(const ArchiveIndex& index, absl::Duration
   if (points.empty()) return {};
   const absl::Time now = points.back(), oldest = now - keep;
   std::set<absl::Time> kept = {now};
-  // A point stays if it is the one that a time of the kept span leads to.
-  for (size_t i = 0; i + 1 < points.size(); ++i) {
-    const absl::Time next = points[i + 1];
-    const auto ends = [&](absl::Duration period) {
-      return PeriodOf(points[i], period) != PeriodOf(next, period);
-    };
-    if (next > oldest && (next > now - kSecondsKept || ends(absl::Hours(1)) || i == 0 ||
-                          (next > now - kMinutesKept && ends(absl::Minutes(1)))))
-      kept.insert(points[i]);
-  }
+  KeepPoints(points, oldest, kept);
+  // A missing file may be put back, so the points behind it stay as if it were there.
+  std::vector<absl::Time> named;
+  std::ranges::merge(points, index.BrokenPoints(), std::back_inserter(named));
+  named.erase(std::ranges::upper_bound(named, now), named.end());
+  KeepPoints(named, oldest, kept);
   std::set<std::string> needed;
   for (const ArchiveName& name : index.files()) {
-    // Readers that follow the archive need each recent step, also if a longer one replaces it. And
-    // the file that a later one lacks may come back.
+    // Readers that follow the archive need each recent step, also if a longer one replaces it.
     if (name.to > std::max(oldest, now - kSecondsKept)) {
       needed.insert(name.Path());
       kept.insert(name.from);
@@ -76,11 +88,13 @@ std::vector<ArchiveName> UnneededFiles(const ArchiveIndex& index, absl::Duration
     const auto after = std::ranges::lower_bound(points, name.to);
     if (after != points.begin()) kept.insert(name.is_base() ? after[-1] : name.from);
   }
-  for (const absl::Time point : kept) {
-    const std::vector<ArchiveName> chain = index.ChainOf(point);
-    for (auto at = chain.rbegin(); at != chain.rend(); ++at) {
-      if (!needed.insert(at->Path()).second && at->to != point && kept.contains(at->to)) break;
-    }
+  // The newest first, because each point adds the one that it builds on.
+  while (!kept.empty()) {
+    const absl::Time point = kept.extract(std::prev(kept.end())).value();
+    const ArchiveName* const last = index.LastFileOf(point);
+    if (last == nullptr) continue;
+    needed.insert(last->Path());
+    kept.insert(last->from);
   }
   std::vector<ArchiveName> unneeded;
   for (auto at = index.files().rbegin(); at != index.files().rend(); ++at) {
