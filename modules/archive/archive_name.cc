@@ -121,11 +121,16 @@ absl::Time ParsePointInTime(std::string_view text, absl::Time now, absl::TimeZon
   } else if (absl::Duration since; absl::ConsumePrefix(&rest, "@")) {
     if (absl::ParseDuration(absl::StrCat(rest, "s"), &since)) return absl::UnixEpoch() + since;
   } else {
-    const std::string plain = absl::StrReplaceAll(
+    std::string plain = absl::StrReplaceAll(
         rest, {{" utc", "z"}, {" z", "z"}, {" +", "+"}, {" -", "-"}, {"t", " "}});
     for (const char* format : {"%E4Y-%m-%d %H:%M:%E*S%Ez", "%E4Y-%m-%d %H:%M%Ez"}) {
       if (absl::Time at; absl::ParseTime(format, plain, &at, nullptr) && plain[0] != 'i') return at;
     }
+    if (plain.ends_with('z')) {
+      plain.pop_back();
+      zone = absl::UTCTimeZone();
+    }
+    if (plain.find(':') == plain.npos && plain.find('-') != plain.npos) plain += " 00:00";
     const size_t dot = std::min(plain.find('.'), plain.size());
     absl::Duration fraction;
     auto civil = CivilTimeIn(plain.substr(0, dot), "%E4Y-%m-%d ");

@@ -51,7 +51,8 @@ struct ArchiveName {
 std::string TextOfPoint(absl::Time at);  // Such as "2027-03-02T14:03:10.874Z".
 
 // Reads a time as an operator types it: "2027-03-02T14:03:10Z", "2027-03-02 14:03", "14:03" for the
-// last such time, "-10m", "2d ago" or "@1804000000". A time without an offset is one of `zone`.
+// last such time, "2027-03-02" for its midnight, "-10m", "2d ago" or "@1804000000". A time without
+// an offset is one of `zone`.
 // Throws FAILED if the text is none of these, or if a change of the clocks makes it ambiguous.
 absl::Time ParsePointInTime(std::string_view text, absl::Time now, absl::TimeZone zone);
 // Like absl::ParseDuration(), but also takes whole days and weeks, as in "30d" or "1d12h".
