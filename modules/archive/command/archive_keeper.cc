@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -21,6 +22,21 @@ namespace {
 // So that the newest stored point moves on while a backlog is uploaded.
 constexpr size_t kUploadedAtOnce = 64;
 
+// A kill has left this file behind. rclone names its own like "NAME.1a2b3c4d.partial".
+bool IsUnfinished(const std::string& path) {
+  const std::filesystem::path name(path);
+  return path.starts_with(kUnfinishedPrefix) ||
+         (name.extension() == ".partial" &&
+          ArchiveName::Parse((name.parent_path() / name.stem().stem()).string()));
+}
+
+// Markers are the oldest files, so a rule of the bucket may have deleted them.
+uint32_t NumberOfNextStart(const ArchiveIndex& index) {
+  uint32_t last = index.starts().empty() ? 0 : index.starts().rbegin()->first.number;
+  for (const ArchiveName& name : index.files()) last = std::max(last, name.writer.number);
+  return last + 1;
+}
+
 void RequireOwnArchive(const std::string& place, const std::vector<std::string>& paths,
                        Id128 cluster) {
   const ArchiveIndex index(paths);
@@ -30,8 +46,7 @@ void RequireOwnArchive(const std::string& place, const std::vector<std::string>&
                               Printable(its_cluster), ", and this one is ", cluster.ToString(),
                               ": name a new place. A restored cluster is a new one, too")));
   }
-  const auto foreign = std::ranges::find_if(
-      paths, [](const std::string& path) { return !path.starts_with(kUnfinishedPrefix); });
+  const auto foreign = std::ranges::find_if_not(paths, IsUnfinished);
   if (!index.starts().empty() || !index.files().empty() || foreign == paths.end()) return;
   Throw(Failed(absl::StrCat(place, " has other files, such as ", Printable(*foreign),
                             ": name an archive, or an empty place")));
@@ -47,11 +62,13 @@ ArchiveKeeper::ArchiveKeeper(const ArchiveStore& store, Options options)
   std::vector<std::string> stored = store_.List();
   RequireOwnArchive(store_.location(), stored, options_.cluster);
   for (const std::string& path : local) {
-    if (path.starts_with(kUnfinishedPrefix)) ::unlink((store_.local() + "/" + path).c_str());
+    if (IsUnfinished(path)) ::unlink((store_.local() + "/" + path).c_str());
   }
-  const ArchiveIndex index(stored);
-  start_ = {index.starts().empty() ? 1 : index.starts().rbegin()->first.number + 1,
-            options_.random};
+  std::vector<std::string> unfinished;
+  std::ranges::copy_if(stored, std::back_inserter(unfinished), IsUnfinished);
+  // A bucket may forbid deleting. Tidy() reports that.
+  (void)kj::runCatchingExceptions([&] { store_.Delete(unfinished); });
+  start_ = {NumberOfNextStart(ArchiveIndex(stored)), options_.random};
   Resume(std::move(stored));
   const std::string marker = start_.MarkerPath(options_.cluster.ToString());
   WriteMarker(store_, marker);
@@ -83,9 +100,18 @@ void ArchiveKeeper::Resume(std::vector<std::string> stored) {
   last_at_ = index.files().back().to;
   const std::vector<absl::Time> points = index.WholePoints();
   const std::vector<ArchiveName> chain = index.ChainOf(points.empty() ? last_at_ : points.back());
+  // A kill may have cut a stored file short on its way, in either direction.
+  std::vector<std::string> sound, unsound;
   for (const ArchiveName& name : chain) {
-    if (!is_stored.contains(name.Path())) waiting_.push_back(name);
+    if (!is_stored.contains(name.Path())) {
+      waiting_.push_back(name);
+    } else {
+      const bool opens = kj::runCatchingExceptions([&] { store_.OpenLocal(name); }) == nullptr;
+      (opens ? sound : unsound).push_back(name.Path());
+    }
   }
+  store_.DropCopies(unsound);
+  store_.UploadIfOtherSize(sound);
   if (chain.empty() || chain.back().to != last_at_) {
     options_.warn(absl::StrCat("files of ", store_.location(), " are missing, so its points after ",
                                chain.empty() ? "its beginning" : TextOfPoint(chain.back().to),
@@ -175,10 +201,12 @@ bool ArchiveKeeper::Tidy() {
   std::erase_if(unneeded, [&files](const ArchiveName& name) {
     return std::ranges::any_of(files, [&name](const auto& file) { return file->name() == name; });
   });
-  store_.Delete(PathsOf(unneeded));
+  // If the bucket refuses that, files are still merged. Otherwise a point would need ever more.
+  auto refusal = kj::runCatchingExceptions([&] { store_.Delete(PathsOf(unneeded)); });
   while (MergeOnce()) {
   }
   DropCopies();
+  KJ_IF_MAYBE (error, refusal) Throw(kj::mv(*error));
   return true;
 }
 

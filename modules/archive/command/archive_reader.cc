@@ -29,15 +29,14 @@ PointFiles ArchiveReader::Open(const std::vector<ArchiveName>& names) const {
 }
 
 ArchivePoint ArchiveReader::PointAt(absl::Time at) const {
-  for (std::vector<ArchiveName> tried;;) {
+  for (bool is_last_try = false;; is_last_try = true) {
     const ArchiveIndex index = ReadIndex();
-    const std::vector<ArchiveName> chain = index.ChainOf(index.PointAt(at, location()));
     try {
-      return ArchivePoint(Open(chain));
+      return ArchivePoint(Open(index.ChainOf(index.PointAt(at, location()))));
     } catch (const kj::Exception&) {
-      // The archiver may have merged and deleted files since they were listed.
-      if (!tried.empty()) throw;
-      tried = chain;
+      // A listing may miss a file that is written meanwhile, and yet have the next. And the
+      // archiver may have merged and deleted files since.
+      if (is_last_try) throw;
     }
   }
 }

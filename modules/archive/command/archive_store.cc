@@ -8,11 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "rclone.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
+
+constexpr absl::Duration kSweepEvery = absl::Hours(1);
 
 class DirectoryStore final : public ArchiveStore {
  public:
@@ -22,6 +25,7 @@ class DirectoryStore final : public ArchiveStore {
     return ListLocal(folder);
   }
   void Upload(const std::vector<std::string>&) const override {}
+  void UploadIfOtherSize(const std::vector<std::string>&) const override {}
   void Delete(const std::vector<std::string>& paths) const override { DeleteLocal(paths); }
   void DropCopies(const std::vector<std::string>&) const override {}
 
@@ -57,9 +61,17 @@ class RcloneStore final : public ArchiveStore {
     Run({"copy", "--no-check-dest", "--check-first", "--order-by=name", "--transfers=1"}, paths,
         {local(), remote_}, "cannot write to ");
   }
+  void UploadIfOtherSize(const std::vector<std::string>& paths) const override {
+    Run({"copy", "--size-only"}, paths, {local(), remote_}, "cannot write to ");
+  }
   void Delete(const std::vector<std::string>& paths) const override {
     Run({"delete"}, paths, {remote_}, "cannot delete old files of ");
     DeleteLocal(paths);
+    if (paths.empty() || absl::Now() < next_sweep_) return;
+    next_sweep_ = absl::Now() + kSweepEvery;
+    // A remote with real folders, such as SFTP, would gain an empty one each minute. An error here
+    // costs only their room.
+    RunRclone({"rmdirs", "--leave-root", "--fast-list", "--", remote_});
   }
   void DropCopies(const std::vector<std::string>& paths) const override { DeleteLocal(paths); }
 
@@ -79,6 +91,7 @@ class RcloneStore final : public ArchiveStore {
   }
 
   const std::string remote_;
+  mutable absl::Time next_sweep_ = absl::InfinitePast();  // Only one thread deletes.
 };
 
 }  // namespace

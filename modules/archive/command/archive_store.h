@@ -29,7 +29,8 @@ class ArchiveStore {
   virtual std::vector<std::string> List(const std::string& folder = "") const = 0;
   // Stores local files in this order. After an error, any of them may be stored.
   virtual void Upload(const std::vector<std::string>& paths) const = 0;
-  virtual void Delete(const std::vector<std::string>& paths) const = 0;
+  virtual void UploadIfOtherSize(const std::vector<std::string>& paths) const = 0;
+  virtual void Delete(const std::vector<std::string>& paths) const = 0;  // One thread at a time.
   // Deletes the local copies of these files, if they are only copies. Open files stay readable.
   virtual void DropCopies(const std::vector<std::string>& paths) const = 0;
 
