@@ -23,7 +23,16 @@ BackupOnDisk OpenBackupFiles(const BackupSource& source, Progress& progress) {
                        [&progress](uint64_t bytes) { progress.Set(Megabytes(bytes)); });
 }
 
+class OriginWithoutCalls final : public CallOrigin {
+  kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
+                            const SendOptions&) override {
+    return Failed("this ref is only shown");
+  }
+};
+
 }  // namespace
+
+kj::Own<CallOrigin> OriginOfShownRefs() { return kj::refcounted<OriginWithoutCalls>(); }
 
 void BackupSource::AddFlags(Flags& flags) {
   flags.Add({"at", "TIME", "", "a time such as 2027-03-02T14:03:10Z, 14:03 or -10m",

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "progress.h"
+#include "troupe/actors/call_origin.h"
 #include "troupe/ops/backup/backup_stream.h"
 #include "troupe/runtime/flags.h"
 
@@ -35,5 +36,8 @@ using OpenArchive = std::function<std::optional<OpenedBackup>(const BackupSource
 // `open_archive` is null in a build without that module. Blocks, and throws FAILED.
 OpenedBackup OpenBackup(const BackupSource& source, const OpenArchive& open_archive,
                         Progress& progress);
+
+// A stored message gives its refs only to a reader with an origin. No call goes through this one.
+kj::Own<CallOrigin> OriginOfShownRefs();
 
 }  // namespace troupe

@@ -35,7 +35,7 @@ _troupe() {
   for ((i = 2; i < n - 1; ++i)); do
     case ${all[i]} in
       --nodes | --cluster | --certs) access+=("${all[i]}" "${all[i + 1]}"); ((++i)) ;;
-      --token | --timeout | --replicas | --where | --after | --limit | --status) ((++i)) ;;
+      --token | --timeout | --replicas | --where | --after | --limit | --status | --from | --since | --until) ((++i)) ;;
       -*) ;;
       *) words+=("${all[i]}") ;;
     esac
@@ -49,7 +49,7 @@ _troupe() {
     certs:0) COMPREPLY=($(compgen -d -W 'revoke rotate' -- "$word")) ;;
     schema:0 | actors:1)
       COMPREPLY=($(compgen -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
-    call:0 | state:0 | resume:0)
+    call:0 | state:0 | resume:0 | history:0)
       compopt -o nospace 2>/dev/null
       COMPREPLY=($(compgen -S / -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
     call:1)

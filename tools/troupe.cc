@@ -59,7 +59,7 @@ constexpr OptionalCommand kOptionalCommands[] = {
     {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
     {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
     {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"},
-    {"archive", "archive"}};
+    {"archive", "archive"},     {"history", "archive"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -86,6 +86,7 @@ constexpr const char* kCommands = R"(
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
 {archive}
+{history}
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. The cluster is then held: it only serves reads.
                            --without TYPE leaves a type out, and --at TIME chooses an archive's point
@@ -325,6 +326,7 @@ std::string ExitCodesOf(const std::string& command) {
       "answer;\n2 the command line is not valid",
       calls ? "; 3 the cluster is overloaded or too slow, so try again later;\n4 no node can be "
               "reached; 5 there is no such type or method"
+      : command == "restore" ? "; 3 the actors are restored, but blobs are missing"
       : command == "status"
           ? "; 3 something is badly wrong, as when writes are refused, actors cannot be\n"
             "called or many calls fail. With --json, see `grade` instead"

@@ -20,7 +20,14 @@ struct PointManifest {
   catalog @7 :Data;
   # A BackupManifest (modules/ops/export.capnp) with only the types, their schemas and the
   # restoration. Empty if these are as at the parent.
+  homes @8 :List(Home);  # Of all types, so that a reader finds an actor without a cluster map.
 
+  struct Home {
+    # An actor is in the shard firstShard + PlacementHash(actor) % shards.
+    type @0 :UInt64;
+    firstShard @1 :UInt32;
+    shards @2 :UInt32;
+  }
   struct Shard {
     shard @0 :UInt32;
     hasLosses @1 :Bool;  # Some of its records are damaged on all replicas.

@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "archive_reader.h"
 #include "archiver.h"
+#include "history_command.h"
 #include "metrics_port.h"
 #include "module_commands.h"
 #include "troupe/actors/client_access.h"
@@ -26,6 +27,9 @@ constexpr const char* kArchiveHelp = R"(
   archive PLACE            keeps each second of the cluster in a directory or in rclone:REMOTE:PATH,
                            until it is stopped. restore, sql and backup --verify read it, with --at.
                            --list shows the times that it has)";
+constexpr const char* kHistoryHelp = R"(
+  history TYPE/KEY         lists the states that an actor has had, from the archive that --from
+                           names. Needs no cluster)";
 
 struct ArchiveRequest {
   ClusterAccess cluster;
@@ -185,6 +189,8 @@ std::optional<OpenedBackup> OpenPoint(const BackupSource& source, Progress& prog
 void AddArchiveCommands(ModuleCommands& modules) {
   modules.help_entries["archive"] = kArchiveHelp;
   modules.commands.push_back({"archive", RunArchiveCommand});
+  modules.help_entries["history"] = kHistoryHelp;
+  modules.commands.push_back({"history", RunHistoryCommand});
   modules.open_archive = OpenPoint;
 }
 

@@ -161,6 +161,11 @@ void Archiver::AddPoint(CutHead cut) {
                             cut.loss, ". The last point before it stays for all of --keep"));
   }
   NewPoint point{std::move(cut), ClientAccess(client_).host().RandomId(), {}};
+  const SharedMap map = ClientAccess(client_).map();
+  for (const HostedType& type : map->types) {
+    const size_t set = map->RoleOfType(type);
+    point.homes[type.id] = {map->FirstShardOf(set), map->roles[set].shards};
+  }
   point.schemas.reserve(schemas_.size());
   for (const auto& [type, schema] : schemas_) point.schemas.emplace_back(schema->encoded().bytes());
   writing_ = std::async(std::launch::async,

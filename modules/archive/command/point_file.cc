@@ -36,6 +36,13 @@ std::string PointManifest::Encode() const {
       blocks[i].setCrc32c(shard.blocks[i].crc32c);
     }
   }
+  auto types = out->initHomes(static_cast<unsigned>(homes.size()));
+  for (unsigned next = 0; const auto& [type, home] : homes) {
+    auto one = types[next++];
+    one.setType(type);
+    one.setFirstShard(home.first);
+    one.setShards(home.shards);
+  }
   return BlockFile::WithFooter(out.ToBytes(), BlockFile::Kind::kArchive, format_level);
 }
 
@@ -57,6 +64,10 @@ PointFile::PointFile(const ArchiveName& name, std::string shown, kj::AutoCloseFd
     shard.blocks.reserve(one.getBlocks().size());
     for (const auto block : one.getBlocks())
       shard.blocks.push_back({block.getOffset(), block.getBytes(), block.getCrc32c()});
+  }
+  for (const auto one : in.getHomes()) {
+    if (one.getShards() == 0) ThrowDamaged();
+    manifest_.homes[one.getType()] = {one.getFirstShard(), one.getShards()};
   }
   if (manifest_.at != name.to || manifest_.parent.IsZero() != name.is_base())
     Throw(Failed(path() + " is not the file that its name says: put the right one back"));

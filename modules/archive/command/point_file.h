@@ -17,6 +17,14 @@
 
 namespace troupe {
 
+// The shards among which the actors of a type are spread.
+struct TypeHome {
+  ShardId ShardOf(const ActorId& actor) const { return first + PlacementHash(actor) % shards; }
+
+  ShardId first = 0;
+  uint32_t shards = 1;
+};
+
 // See archive.capnp.
 struct PointManifest {
   struct Shard {
@@ -35,6 +43,7 @@ struct PointManifest {
   std::string loss = {};
   std::string catalog = {};
   std::map<ShardId, Shard> shards = {};
+  std::map<uint64_t, TypeHome> homes = {};  // By type.
 };
 
 class PointFile : public BlockFile {

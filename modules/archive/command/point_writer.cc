@@ -158,6 +158,7 @@ std::shared_ptr<const PointFile> WritePoint(const ArchiveStore& store, ArchiverS
                          cut.at,         cut.cluster,
                          cut.generation, cut.format_level,
                          cut.loss,       CatalogOf(point)};
+  manifest.homes = point.homes;
   if (!is_base && manifest.catalog == last->catalog()) manifest.catalog.clear();
   UnfinishedFile file(store);
   for (const auto& [shard, position] : cut.shards) {

@@ -51,6 +51,7 @@ struct NewPoint {
   CutHead cut;
   Id128 id;
   std::vector<std::string> schemas;
+  std::map<uint64_t, TypeHome> homes = {};
 };
 
 // Writes the changes since `last`. Writes a base instead if that is null, or has shards that the
