@@ -322,6 +322,43 @@ int ReportRefused(const std::map<ActorId, std::string>& refused) {
   return 1;
 }
 
+// An archive has no blobs. Returns the exit code.
+int ReportMissingBlobs(Connection& connection, const StoredBackup& backup,
+                       const RestoreOptions& restored, const BlobSupport& support,
+                       Progress& progress) {
+  MissingBlobs missing;
+  const auto error = kj::runCatchingExceptions(
+      [&] { missing = support.FindMissing(connection, backup, restored, progress); });
+  progress.End();
+  KJ_IF_MAYBE (e, error) {
+    PrintError("warning: an archive has no blobs, and it is not known which are missing: " +
+               Words(*e));
+    return kExitIncomplete;
+  }
+  if (missing.count == 0) return 0;
+  PrintError(absl::StrCat("warning: an archive has no blobs, and this cluster lacks ",
+                          missing.count, " that the restored actors name:"));
+  for (const std::string& line : missing.first) std::cerr << "  " << Printable(line) << '\n';
+  if (missing.count > missing.first.size()) std::cerr << "  ...\n";
+  std::cerr << "if a backup has them, add them with `troupe restore BACKUP --only-blobs`"
+            << std::endl;
+  return kExitIncomplete;
+}
+
+int RestoreOnlyBlobs(const RestoreRequest& request, const ModuleCommands& modules) {
+  Progress progress;
+  const OpenedBackup stored = OpenBackup(request.source, modules.open_archive, progress);
+  if (!stored.with_blobs)
+    throw Failed("an archive has no blobs: --only-blobs needs what `troupe backup` has written");
+  const BlobSum blobs = modules.blobs->Verify(*stored.with_blobs, progress);
+  Connection connection(request.cluster);
+  modules.blobs->Restore(connection, *stored.with_blobs, progress);
+  progress.End();
+  std::cout << "restored " << blobs.blobs << " blobs, " << Megabytes(blobs.bytes) << ", from "
+            << stored.name << ", " << MadeAt(stored.backup.info) << std::endl;
+  return WarnIfIncomplete(stored.backup.info);
+}
+
 int Restore(const RestoreRequest& request, const ModuleCommands& modules) {
   const BlobSupport& support = *modules.blobs;
   const auto& [cluster, source, given, only, may_mix, releases] = request;
@@ -342,7 +379,7 @@ int Restore(const RestoreRequest& request, const ModuleCommands& modules) {
   if (!may_mix) RefuseLiveData(connection);
   const StoredBackup backup = WithProgress(stored.backup, progress);
   progress.Begin("checking actors");
-  ClusterRestore restore(connection.client, backup, std::move(options));
+  ClusterRestore restore(connection.client, backup, options);
   RefuseWrongBackup(connection, request, stored, restore);
   WarnIfIncomplete(stored.backup.info);
   if (only.empty() && stored.with_blobs) support.Verify(*stored.with_blobs, progress);
@@ -372,9 +409,11 @@ int Restore(const RestoreRequest& request, const ModuleCommands& modules) {
             << calls << " calls under way from " << stored.name << std::endl;
   for (const auto& [id, name] : left_out)
     std::cout << "left out the actors of " << name << std::endl;
+  const int of_blobs =
+      stored.with_blobs ? 0 : ReportMissingBlobs(connection, backup, options, support, progress);
   if (!only.empty()) {
     if (!given.with_workflows) PrintLeftOutWorkflows(work);
-    return ReportRefused(refused);
+    return refused.empty() ? of_blobs : ReportRefused(refused);
   }
   PrintWaitingWork(work, calls);
   if (releases) {
@@ -382,7 +421,7 @@ int Restore(const RestoreRequest& request, const ModuleCommands& modules) {
   } else {
     std::cout << kHowToRelease << std::endl;
   }
-  return ReportRefused(refused);
+  return refused.empty() ? of_blobs : ReportRefused(refused);
 }
 
 Flags FlagsWithPath(const std::string& name, ClusterAccess& cluster, BackupSource& source) {
@@ -464,7 +503,7 @@ int RunRestore(const std::vector<std::string>& arguments, const ModuleCommands& 
   RestoreRequest request;
   request.source.changes_cluster = true;
   auto& [cluster, source, options, only, may_mix, releases] = request;
-  bool give_up = false;
+  bool give_up = false, only_blobs = false;
   Flags flags = FlagsWithPath("restore", cluster, source);
   flags.Switch("yes", may_mix, "Restores although the cluster has actors already.");
   flags.Switch("give-up", give_up, "Ends an interrupted restore without the missing actors.");
@@ -472,6 +511,8 @@ int RunRestore(const std::vector<std::string>& arguments, const ModuleCommands& 
              "Restores only the state of this actor, and holds nothing else.");
   flags.Switch("with-workflows", options.with_workflows,
                "With --actor: also restores its workflows, which go on from where they were.");
+  flags.Switch("only-blobs", only_blobs,
+               "Adds all blobs of a backup to the cluster, and no actor. An archive has none.");
   flags.Switch("release-as-service", releases,
                "For an emergency: releases the cluster at once, so overdue work runs and requests "
                "are sent before you could look at them.");
@@ -494,7 +535,11 @@ int RunRestore(const std::vector<std::string>& arguments, const ModuleCommands& 
     read = absl::InvalidArgumentError("restore: --with-workflows is only for --actor");
   if (read.ok() && releases && (give_up || !only.empty()))
     read = absl::InvalidArgumentError("restore: --release-as-service is only for a whole backup");
+  if (read.ok() && only_blobs && (give_up || releases || !only.empty() || !options.without.empty()))
+    read =
+        absl::InvalidArgumentError("restore: --only-blobs takes all blobs, and does nothing else");
   if (!read.ok()) return RefuseArguments(read);
+  if (only_blobs) return RestoreOnlyBlobs(request, modules);
   if (give_up) return GiveUpRestore(cluster);
   may_mix |= !only.empty();  // Whoever names one actor means a cluster that is in use.
   return Restore(request, modules);

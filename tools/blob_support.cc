@@ -56,6 +56,11 @@ class NoBlobs final : public BlobSupport {
   void Restore(Connection&, const BackupOnDisk& stored, Progress& progress) const override {
     Verify(stored, progress);
   }
+  MissingBlobs FindMissing(Connection&, const StoredBackup& backup, const RestoreOptions&,
+                           Progress&) const override {
+    if (std::ranges::count(backup.info.types, kTypeOfBlobNodes, &HostedType::id) == 0) return {};
+    throw Failed(absl::StrCat("the cluster may have had blobs", kBuiltWithoutCompute));
+  }
   size_t Prune(const std::string& directory, const std::set<std::string>&) const override {
     std::error_code ignored;
     if (std::filesystem::exists(directory + "/blobs", ignored))

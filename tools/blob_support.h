@@ -13,10 +13,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "connection.h"
 #include "progress.h"
 #include "troupe/ops/backup/backup_stream.h"
+#include "troupe/ops/backup/cluster_restore.h"
 
 namespace troupe {
 
@@ -42,6 +44,11 @@ struct BlobSum {
   uint64_t bytes = 0;
 };
 
+struct MissingBlobs {
+  uint64_t count = 0;
+  std::vector<std::string> first = {};  // A line for each of a few, with an actor that names it.
+};
+
 class BlobSupport {
  public:
   virtual ~BlobSupport() = default;
@@ -59,6 +66,10 @@ class BlobSupport {
   // Stores the blobs under their old ids. May be retried. Call it before the actors are restored.
   virtual void Restore(Connection& connection, const BackupOnDisk& stored,
                        Progress& progress) const = 0;
+  // Returns the blobs that the cluster lacks, of those that the backup's states, maps and waiting
+  // calls name. It reads nothing if no schema of the backup has a Blob.
+  virtual MissingBlobs FindMissing(Connection& connection, const StoredBackup& backup,
+                                   const RestoreOptions& restored, Progress& progress) const = 0;
   // Deletes the files of the blobs that are in none of the lists, and returns their number.
   virtual size_t Prune(const std::string& directory, const std::set<std::string>& lists) const = 0;
 };

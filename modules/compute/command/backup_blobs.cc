@@ -17,11 +17,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "blob_mentions.h"
 #include "kj/io.h"
 #include "node/jobs.capnp.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/actors/names/actor_name.h"
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_backup.h"
+#include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -33,6 +36,7 @@ static_assert(kTypeOfBlobNodes == capnp::typeId<compute::Jobs>());
 // trips.
 constexpr int kBlobLanes = 8;
 constexpr uint64_t kBlobStepBytes = 4 << 20;  // A lane has this much of its blob in memory.
+constexpr size_t kMissingBlobsShown = 10;
 
 using BlobStep = std::function<Task<void>(const BlobInfo&)>;
 
@@ -181,6 +185,12 @@ Task<void> RestoreBlob(BlobAccess& access, BlobPlace place, BlobInfo info) {
             << " is not restored, because this cluster has erased it" << std::endl;
 }
 
+Task<void> EraseIfReadable(BlobAccess& access, Blob blob, std::map<Id128, BlobMention>& missing) {
+  auto reading = access.Get(blob, 0, 1);
+  const auto read = co_await Settled(reading);
+  if (read.ok()) missing.erase(blob.id);
+}
+
 // Copies into a directory, or else into a stream.
 class ClusterCopier final : public BlobCopier {
  public:
@@ -298,6 +308,8 @@ class ComputeBlobs final : public BlobSupport {
   BlobSum Verify(const BackupOnDisk& stored, Progress& progress) const override;
   void Restore(Connection& connection, const BackupOnDisk& stored,
                Progress& progress) const override;
+  MissingBlobs FindMissing(Connection& connection, const StoredBackup& backup,
+                           const RestoreOptions& restored, Progress& progress) const override;
   size_t Prune(const std::string& directory, const std::set<std::string>& lists) const override;
 };
 
@@ -329,6 +341,42 @@ void ComputeBlobs::Restore(Connection& connection, const BackupOnDisk& stored,
                        info);
   };
   ForEachBlob(blobs, kBlobLanes, count, restore).Wait(connection.wait_scope());
+}
+
+MissingBlobs ComputeBlobs::FindMissing(Connection& connection, const StoredBackup& backup,
+                                       const RestoreOptions& restored, Progress& progress) const {
+  BlobMentions mentions(backup, restored);
+  if (!mentions.are_possible()) return {};
+  progress.Begin("looking for the blobs that the actors name");
+  // The event loop must keep the connections alive while a large backup is read.
+  ClientAccess(connection.client)
+      .host()
+      .Offload([&] { mentions.Read(); })
+      .wait(connection.wait_scope());
+  std::map<Id128, BlobMention>& missing = mentions.found();
+  if (missing.empty()) return {};
+  BlobBackup listing(connection.client);
+  listing.Hold().Wait(connection.wait_scope());
+  for (const BlobInfo& info : listing.List().Wait(connection.wait_scope()))
+    missing.erase(info.blob.id);
+  listing.Release().Wait(connection.wait_scope());
+  std::vector<BlobInfo> unlisted;  // Nodes list only the durable ones.
+  for (const auto& [id, mention] : missing) {
+    if ((id.lo & kDurableBlobBit) == 0) unlisted.push_back({mention.blob});
+  }
+  BlobAccess access(connection.client);
+  BlobCount count(progress, "asking for blobs", unlisted.size());
+  ForEachBlob(unlisted, kBlobLanes, count, [&](const BlobInfo& info) {
+    return EraseIfReadable(access, info.blob, missing);
+  }).Wait(connection.wait_scope());
+  MissingBlobs out{missing.size()};
+  const SharedMap map = ClientAccess(connection.client).map();
+  for (const auto& [id, mention] : missing) {
+    if (out.first.size() == kMissingBlobsShown) break;
+    out.first.push_back(absl::StrCat("blob ", ShownBlobId(id), " of ", mention.blob.size,
+                                     " bytes, in ", NameOf(mention.actor, map.get())));
+  }
+  return out;
 }
 
 size_t ComputeBlobs::Prune(const std::string& directory, const std::set<std::string>& lists) const {
