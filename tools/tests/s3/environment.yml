@@ -1,3 +1,3 @@
-# For s3_test.sh: SeaweedFS is an object store that speaks S3, and rclone is its client.
+# For the tests here: SeaweedFS is an object store that speaks S3, and rclone is its client.
 channels: [conda-forge]
 dependencies: [seaweedfs, rclone]

@@ -7,7 +7,7 @@ here=$(dirname "$(readlink -f "$0")")
 program=$2
 PATH=$(dirname "$(readlink -f "$1")"):$PATH
 source "$here/../../../tests/work_directory.sh"
-port=$((10100 + $$ % 100 * 10))  # SeaweedFS also uses these ports plus 10000.
+port=$((10100 + $$ % 100 * 10))
 pids=()
 trap 'echo "failed in line $LINENO" >&2; tail -n 20 "$work"/*.log >&2' ERR
 
@@ -22,19 +22,11 @@ back_up() { "$here/../../../deploy/backup_to_s3.sh" store:backups/shop 2 --nodes
 stored() { rclone lsf store:backups/shop; }
 last_backup() { curl -sS "$node/metrics" | grep '^troupe_last_backup_timestamp_seconds'; }
 
-cat >"$work/users.json" <<END
-{"identities": [{"name": "backup", "actions": ["Admin", "Read", "Write", "List"],
-                 "credentials": [{"accessKey": "backup", "secretKey": "secret"}]}]}
-END
-mkdir "$work/store"
-weed server -dir "$work/store" -ip 127.0.0.1 -ip.bind 127.0.0.1 -master.port $((port + 3)) \
-  -master.volumeSizeLimitMB 256 -volume.port $((port + 4)) -volume.max 20 -filer.port $((port + 5)) \
-  -s3 -s3.port $((port + 6)) -s3.config "$work/users.json" >"$work/store.log" 2>&1 &
-pids+=($!)
-unset {http,https}_proxy {HTTP,HTTPS}_PROXY AWS_CA_BUNDLE
-export RCLONE_CONFIG=$work/rclone.conf RCLONE_RETRIES=1 RCLONE_LOW_LEVEL_RETRIES=2
-rclone config create store s3 provider=Other endpoint="http://127.0.0.1:$((port + 6))" \
-  access_key_id=backup secret_access_key=secret >/dev/null
+# shellcheck source-path=SCRIPTDIR
+source "$here/store.sh"
+start_store
+pids+=("$store")
+export RCLONE_RETRIES=1 RCLONE_LOW_LEVEL_RETRIES=2
 until_true rclone mkdir store:backups
 
 start 1
