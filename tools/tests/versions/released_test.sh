@@ -15,7 +15,7 @@ check_all() {
 
 use_nodes 1
 for archive in "$here"/released/*.tar.xz; do
-  rm -rf "$work/backups"
+  rm -rf "$work/backups" "$work/points"
   (cd "$work" && cmake -E tar xf "$archive")
   start "$bin" n1
   await_health "$bin"
@@ -27,5 +27,12 @@ for archive in "$here"/released/*.tar.xz; do
   "$bin/troupe" restore "$work/backups" --release-as-service &>"$work/restore.log"
   grep -q '^  [1-9][0-9]* overdue reminders run' "$work/restore.log"
   check_all
+
+  if [[ -d $work/points ]]; then  # 1.0.0-rc.1 had no `troupe archive`.
+    start "$bin" n1
+    await_health "$bin"
+    "$bin/troupe" restore "$work/points" --release-as-service &>"$work/restore.log"
+    check_all
+  fi
   echo "the data directory and the backups of $(basename "$archive" .tar.xz) are understood"
 done
