@@ -236,7 +236,8 @@ class ArchiveFiles : public testing::Test {
   const std::string place_ = root_ + "/bucket";
   const ArchiveReader reader_{place_, root_};
   absl::Duration keep_ = absl::Hours(24 * 3);
-  std::mt19937_64 random_{static_cast<uint64_t>(testing::UnitTest::GetInstance()->random_seed())};
+  // --gtest_random_seed chooses other faults.
+  std::mt19937_64 random_{static_cast<uint64_t>(GTEST_FLAG_GET(random_seed))};
   absl::Time now_ = kStart;
   std::map<ShardId, std::vector<Shard>> versions_;
   std::map<absl::Time, std::map<ShardId, size_t>> cuts_;
@@ -301,8 +302,6 @@ void ArchiveFiles::Follow() {
 }
 
 TEST_F(ArchiveFiles, KeepTheirPointsThroughWeeksOfFaults) {
-  SCOPED_TRACE(
-      absl::StrCat("--gtest_random_seed=", testing::UnitTest::GetInstance()->random_seed()));
   std::list<Writer> writers;  // The last one has taken over.
   size_t starts = 0, replaced = 0, failures = 0;
   writers.emplace_back(*this, "0");
