@@ -15,7 +15,8 @@ spec:
         - {port: 7100, protocol: TCP}
         - {port: 7100, protocol: UDP}
     - from:
+        # kustomize would add the name of the application to matchLabels.
         - podSelector:
-            matchLabels: {troupe-client: "true"}
+            matchExpressions: [{key: troupe-client, operator: In, values: ["true"]}]
       ports:
         - {port: 7100, protocol: TCP}
