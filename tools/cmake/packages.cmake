@@ -3,7 +3,7 @@
 #
 #   troupe-tools    The command troupe, its manual page, and completion for bash and zsh
 #   libtroupe-dev   All other files that `cmake --install` installs
-#   troupe-node     The systemd unit that runs users' nodes
+#   troupe-node     The systemd units that run users' nodes, their backups and their archivers
 
 # ---- Files
 
@@ -24,11 +24,12 @@ install(FILES ${made}/troupe.bash DESTINATION share/bash-completion/completions 
 install(FILES ${made}/_troupe DESTINATION share/zsh/vendor-completions
   COMPONENT tools EXCLUDE_FROM_ALL)
 install(FILES ${from}/troupe@.service ${from}/troupe-backup@.service ${from}/troupe-backup@.timer
+  ${from}/troupe-archive@.service ${from}/troupe-postgres@.service
   DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
 install(FILES ${from}/sysusers.conf DESTINATION lib/sysusers.d RENAME troupe.conf
   COMPONENT node EXCLUDE_FROM_ALL)
-install(FILES ${from}/shop.toml ${from}/shop-backup.env DESTINATION share/doc/troupe-node/examples
-  COMPONENT node EXCLUDE_FROM_ALL)
+install(FILES ${from}/shop.toml ${from}/shop-backup.env ${from}/shop-archive.env
+  ${from}/shop-postgres.env DESTINATION share/doc/troupe-node/examples COMPONENT node EXCLUDE_FROM_ALL)
 
 # ---- CPack
 
@@ -61,6 +62,7 @@ actor's state on three nodes.
 set(CPACK_DEBIAN_TOOLS_PACKAGE_NAME troupe-tools)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_TOOLS_PACKAGE_SUGGESTS rclone)  # For an archive in a bucket.
 set(CPACK_COMPONENT_TOOLS_DESCRIPTION "command that shows, calls and repairs clusters of actors
 ${about}
 This package has the command troupe.")

@@ -20,4 +20,5 @@ echo "a project with a Makefile builds, too"
 cp /root/shop/build/shop /usr/local/bin/
 cp /usr/share/doc/troupe-node/examples/shop.toml /etc/troupe/
 quietly runuser -u troupe -- shop --config /etc/troupe/shop.toml --print-config
-quietly systemd-analyze --man=no verify troupe@shop.service troupe-backup@shop.{service,timer}
+quietly systemd-analyze --man=no verify troupe@shop.service troupe-backup@shop.{service,timer} \
+  troupe-{archive,postgres}@shop.service

@@ -26,7 +26,7 @@ needs() {
 package troupe-tools
 has bin/troupe share/man/man1/troupe.1.gz share/bash-completion/completions/troupe \
   share/zsh/vendor-completions/_troupe share/doc/troupe-tools/copyright
-needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6
+needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6 libsqlite3-0 libedit2
 
 package libtroupe-dev
 has bin/capnpc-troupe lib/libtroupe_{runtime,rpc,membership,actors,sim,testing}.a \
@@ -40,5 +40,6 @@ needs troupe-tools 'g\+\+' cmake make pkgconf capnproto libcapnp-dev libuv1-dev 
 package troupe-node
 has lib/systemd/system/troupe@.service lib/sysusers.d/troupe.conf
 has lib/systemd/system/troupe-backup@.service lib/systemd/system/troupe-backup@.timer
+has lib/systemd/system/troupe-{archive,postgres}@.service share/doc/troupe-node/examples/shop-{archive,postgres}.env
 grep -qx ./etc/troupe/ <<<"$files" || fail "troupe-node has no /etc/troupe"
 needs troupe-tools systemd 'librocksdb[0-9.]+(t64)?'
