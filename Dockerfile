@@ -1,5 +1,5 @@
-# An image with two programs: a sample node, and the command troupe. Beside them, it has only the
-# node's shared libraries, the time zones for reminders, and the authorities that Fetch() trusts.
+# An image with a sample node, the command troupe, and rclone for an archive in a bucket. Beside them,
+# it has only their shared libraries, the time zones for reminders, and the authorities for HTTPS.
 #
 #   docker build --tag troupe-hello .
 #   docker build --tag troupe-bank --build-arg SAMPLE=bank .
@@ -12,7 +12,7 @@ ARG BASE=debian:12-slim
 
 FROM ${BASE} AS compiled
 COPY dev /troupe/dev
-RUN /troupe/dev setup
+RUN /troupe/dev setup && apt-get update && apt-get install --yes --no-install-recommends rclone
 COPY . /troupe
 ARG SAMPLE=hello
 RUN --mount=type=cache,target=/root/.cache/ccache cd /troupe && \

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # containers.sh BIN STATIC SAMPLE...: runs each sample in three containers, kills the one that runs
-# its actor, and checks that the actor has counted every call. `./dev containers` calls this script
-# with the folders of the programs. The exit code is 77 if this machine cannot run containers.
+# its actor, and checks that the actor has counted every call. The sample hello also has an archiver, and
+# is restored after all its disks are gone. `./dev containers` calls this script with the folders of
+# the programs. The exit code is 77 if this machine cannot run containers.
 #
 # The containers have a network of their own, which ends with this script. They get no rights, no
-# writable file system apart from /data, and run as an ordinary user. Needs root, podman and runc.
+# writable file system apart from /data, and run as an ordinary user. Needs root, podman, runc
+# and rclone.
 set -euo pipefail
 
 bin=$1 static=$2
@@ -19,7 +21,7 @@ source "$here/podman.sh" "$work"
 say() { printf '%s\n' "$*"; }
 fail() {
   say "FAILED: $*"
-  for i in 1 2 3; do podman logs --tail 5 "$run-n$i" 2>&1 | sed "s/^/n$i: /"; done
+  for name in n1 n2 n3 archiver; do podman logs --tail 5 "$run-$name" 2>&1 | sed "s/^/$name: /" || true; done
   exit 1
 }
 milliseconds() { echo $(($(date +%s%N) / 1000000)); }
@@ -46,7 +48,7 @@ make_network() {
 clean() {
   # shellcheck disable=SC2046
   kill $(jobs -p) 2>/dev/null || true
-  podman rm --force --time 0 "$run-n1" "$run-n2" "$run-n3" >/dev/null 2>&1 || true
+  podman rm --force --ignore --time 0 "$run"-{n1,n2,n3,archiver} >/dev/null 2>&1 || true
   for netns in "$run-n1" "$run-n2" "$run-n3" "$run"; do ip netns delete "$netns" 2>/dev/null || true; done
   rm -rf "$work"
 }
@@ -76,6 +78,16 @@ is_whole() { troupe status --json 2>/dev/null | grep -q '"healthy":true,"nodes_u
 await_whole() {
   for _ in {1..300}; do ! is_whole || return 0; sleep 0.1; done
   fail "the nodes did not form a cluster with all replicas within 30 s"
+}
+start_nodes() {
+  local i
+  nodes=10.77.0.1:7100,10.77.0.2:7100,10.77.0.3:7100
+  for i in 1 2 3; do
+    ip -n "$run-n$i" address flush dev eth0 scope global
+    ip -n "$run-n$i" address add "10.77.0.$i/24" dev eth0
+    start "$i"
+  done
+  await_whole
 }
 # Prints the name of a node that runs actors.
 busy_node() { troupe status --json | grep -oE '"name":"n[0-9]"[^{}]*"actors":[1-9]' | head -n 1 | cut -d '"' -f 4; }
@@ -119,6 +131,40 @@ call_actor() {
   restart "$victim"
 }
 
+# in_archiver OPTION COMMAND...: runs the image's command troupe with the archive's volume. The image's
+# rclone treats a folder of that volume as a bucket.
+in_archiver() {
+  podman run "$1" --pull=never --name "$run-archiver" --network "ns:/run/netns/$run" --read-only --cap-drop all \
+    --memory 512m --no-healthcheck --volume "$work/archiver:/data" --env "TROUPE_NODES=$nodes" --env TMPDIR=/data \
+    --env RCLONE_CONFIG_STORE_TYPE=local --entrypoint troupe "localhost/troupe-$sample" "${@:2}"
+}
+await_point_after() {
+  for _ in {1..300}; do
+    client curl --silent --noproxy '*' 127.0.0.1:9465/metrics |
+      awk -v time="$1" '$1 == "troupe_newest_point_timestamp_seconds" && $2 > time { found = 1 } END { exit !found }' &&
+      return
+    sleep 0.2
+  done
+  fail "the archiver has stored no new point within a minute"
+}
+
+# Does what call_actor does, beside an archiver. Then only the bucket survives.
+with_archive() {
+  local place=rclone:store:/data/bucket state
+  install --directory --owner 65532 "$work/archiver" "$work/archiver/bucket"
+  in_archiver --detach archive "$place" --dir /data/waiting --metrics 127.0.0.1:9465 >/dev/null
+  await_point_after 0
+  call_actor "$@"
+  state=$(troupe state "$1")
+  await_point_after "$EPOCHREALTIME"
+  podman rm --force --time 0 "$run"-{n1,n2,n3,archiver} >/dev/null
+  rm -r "$work/$sample"-n? "$work/archiver/waiting"
+  start_nodes
+  in_archiver --rm restore "$place" --release-as-service &>"$work/restore.log" || fail "$(<"$work/restore.log")"
+  [[ $(troupe state "$1") == "$state" ]] || fail "expected $state after the restore, got $(troupe state "$1")"
+  say "  all containers were killed and their disks erased; the archive has brought back $state"
+}
+
 # Users chat in a real browser, which kills the container of their socket.
 chat() {
   local victim
@@ -152,16 +198,10 @@ for sample; do
   fi
   say "$sample: an image of $(podman image inspect "localhost/troupe-$sample" --format '{{.Size}}' |
     awk '{printf "%.1f MB", $1 / 1e6}'), started in three containers"
-  nodes=10.77.0.1:7100,10.77.0.2:7100,10.77.0.3:7100
-  for i in 1 2 3; do
-    ip -n "$run-n$i" address flush dev eth0 scope global
-    ip -n "$run-n$i" address add "10.77.0.$i/24" dev eth0
-    start "$i"
-  done
-  await_whole
+  start_nodes
   podman exec "$run-n1" troupe status >/dev/null || fail "the command troupe does not work in the container"
   case $sample in
-    hello) call_actor Greeter/world greet '{"name": "reader"}' times ;;
+    hello) with_archive Greeter/world greet '{"name": "reader"}' times ;;
     counter) call_actor Counter/visits add '{"by": 1}' value ;;
     bank) call_actor Account/ann deposit '{"amount": 1}' balance ;;
     savings) call_actor Savings/ann deposit '{"amount": 1}' balance ;;

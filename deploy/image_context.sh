@@ -5,6 +5,9 @@
 # PROGRAM is the node, and TROUPE the command troupe. The image has no base image: the shared
 # libraries of both programs, the time zones and the trusted authorities come from this machine. So
 # it works with whatever compiler and packages have built them.
+#
+# An archive in a bucket needs rclone, so the image gets that of this machine, if there is one. The
+# variable RCLONE names another file, or leaves rclone out if it is empty.
 set -euo pipefail
 die() { echo "image_context.sh: $*" >&2; exit 1; }
 (($# == 3)) || die "expected: FOLDER PROGRAM TROUPE"
@@ -27,6 +30,8 @@ rm -rf "$root"
 mkdir -p "$folder/data" "$root/usr/share/zoneinfo"
 install -D "$program" "$root/node"
 install -D "$troupe" "$root/usr/bin/troupe"
+rclone=${RCLONE-$(command -v rclone || true)}
+[[ -z $rclone ]] || install -D "$rclone" "$root/usr/bin/rclone"
 
 # For a program that is linked statically, ldd fails and lists nothing.
 while read -r name arrow path _; do
@@ -36,7 +41,7 @@ while read -r name arrow path _; do
     [[ -f $path ]] || die "the library $name is not found"
     install -D "$path" "$root/lib/${name##*/}"
   fi
-done < <(for file in "$troupe" "$program"; do ldd "$file" 2>/dev/null || true; done)
+done < <(for file in ${rclone:+"$rclone"} "$troupe" "$program"; do ldd "$file" 2>/dev/null || true; done)
 
 # The time zones of reminders. posix/ and right/ have them all again, and localtime is this machine's.
 tar --create --directory "$zones/.." --exclude ./posix --exclude ./right --exclude ./localtime . |

@@ -16,5 +16,6 @@ done
 printf '\n==> Boost.JSON <==\n'
 sed -n '/^ Boost Software License - Version/,/^$/p' /usr/share/doc/libboost[0-9]*-dev/copyright | grep . ||
   echo "notices.sh: add the licence of Boost.JSON yourself" >&2
+[[ ! -f /usr/share/doc/rclone/copyright ]] || tail --verbose --lines +1 /usr/share/doc/rclone/copyright
 # The notices refer to these texts.
 [[ ! -d /usr/share/common-licenses ]] || tail --lines +1 /usr/share/common-licenses/{BSD,GPL-[23],LGPL-2.1}

@@ -23,7 +23,8 @@ deploy/notices.sh >"$static/NOTICES"
 pack "$name-linux-$machine" ./LICENSE --directory "$static" ./NOTICES ./troupe
 pack "$name-docs" --directory build/site .
 
-deploy/image.sh build/release/bin/troupe-hello "troupe-hello:$version" >/dev/null
+# Without rclone, because Debian's package does not have the notices of the libraries in it.
+RCLONE='' deploy/image.sh build/release/bin/troupe-hello "troupe-hello:$version" >/dev/null
 # The podman of Debian 12 fails to load this archive if gzip has packed it.
 podman save --quiet "troupe-hello:$version" | xz -1 >"$out/$name-image-$machine.tar.xz"
 

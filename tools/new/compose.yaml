@@ -1,4 +1,4 @@
-# Three nodes of my-troupe-app on one machine, each with a volume for its state:
+# Three nodes of my-troupe-app and their archiver on one machine, each with a volume:
 #
 #   cmake --build build --target image
 #   docker compose up --build
@@ -33,8 +33,21 @@ services:
     environment: {<<: *environment, TROUPE_NAME: n3}
     ports: ["127.0.0.1:7103:7100"]
     volumes: ["n3:/data"]
+  # Keeps each second of the cluster. A new cluster, also a restored one, needs a new archive, such
+  # as ARCHIVE=/data/2. To run another command of troupe with this volume:
+  #
+  #   docker compose run --rm archiver archive --list /data/1
+  archiver:
+    <<: *node
+    entrypoint: [troupe]
+    command: [archive, "${ARCHIVE:-/data/1}", --metrics, "*:9465"]
+    environment: {TROUPE_NODES: "n1:7100,n2:7100,n3:7100", TMPDIR: /data}
+    healthcheck: {disable: true}  # The image's check is for a node.
+    depends_on: [n1, n2, n3]
+    volumes: ["archive:/data"]
 
 volumes:
   n1:
   n2:
   n3:
+  archive:
