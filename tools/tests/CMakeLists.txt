@@ -27,6 +27,8 @@ troupe_test_node(troupe-test-plain-command SOURCES ../troupe.cc DEPENDS troupe_c
 troupe_script_test(tools_missing_modules_test missing_modules_test.sh
   troupe troupe-test-plain-command troupe-files-node troupe-savings)
 troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
+troupe_script_test(tools_archiver_new_cluster_test archiver_new_cluster_test.sh troupe troupe-hello)
+set_tests_properties(tools_archiver_new_cluster_test PROPERTIES SKIP_RETURN_CODE 77)
 troupe_script_test(tools_backup_pipe_test backup_pipe_test.sh troupe troupe-files-node)
 troupe_test_node(troupe-savings-later SOURCES schemas/later.cc SCHEMAS schemas/later.capnp DEPENDS troupe::all)
 troupe_script_test(tools_schemas_test schemas_test.sh troupe troupe-savings troupe-savings-later)

@@ -112,7 +112,8 @@ Task<void> Archiver::Run() {
     auto stepped = co_await Settled(stepping);
     if (is_replaced_)
       co_await Fail("a later archiver has taken over " + store_.location() + ", so this one ends");
-    if (ClientAccess(client_).map()->cluster != cluster_) {
+    // The client has no map while it changes to another cluster.
+    if (const SharedMap map = ClientAccess(client_).map(); !map || map->cluster != cluster_) {
       co_await Fail("the nodes now form another cluster, which needs an archive of its own: " +
                     store_.location() + " stays as it is");
     }
@@ -180,6 +181,7 @@ void Archiver::AddPoint(CutHead cut) {
 // delays no point: the points have the former one until then.
 kj::Promise<void> Archiver::AskForSchemas() {
   const SharedMap map = ClientAccess(client_).map();
+  if (map == nullptr) return kj::READY_NOW;
   kj::Vector<kj::Promise<void>> asked;
   for (const HostedType& type : map->types) {
     if (type.retired || (options_.shards == FedShards::kDurable && !type.durable)) continue;

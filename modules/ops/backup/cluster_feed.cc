@@ -75,6 +75,7 @@ absl::Time ClusterFeed::Now() const { return ClientAccess(client_).host().clock(
 
 void ClusterFeed::ChooseShards() {
   const SharedMap map = ClientAccess(client_).map();
+  if (map == nullptr) Throw(Disconnected("the nodes now form another cluster"));
   if (map == map_) return;
   map_ = nullptr;
   std::set<uint64_t> left_out;
