@@ -36,9 +36,9 @@ services:
     ports: ["127.0.0.1:7103:7100"]
     volumes: ["n3:/data"]
   # Keeps each second of the cluster. A new cluster, also a restored one, needs a new archive, such
-  # as ARCHIVE=/data/2. To run another command of troupe with this volume:
+  # as ARCHIVE=/data/2. To run another command of troupe there:
   #
-  #   docker compose run --rm archiver archive --list /data/1
+  #   docker compose exec archiver troupe archive --list /data/1
   archiver:
     <<: *node
     entrypoint: [troupe]
