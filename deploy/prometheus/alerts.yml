@@ -210,6 +210,23 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has never been backed up"
 
+      # The archiver and each program that follows its archive report their newest point.
+      - record: troupe:point_age_seconds
+        expr: timestamp(troupe_newest_point_timestamp_seconds) - troupe_newest_point_timestamp_seconds
+
+      # The lines are for an old point, a target that does not answer, and a job whose targets have
+      # vanished, which is missed for a day. A pod that comes back at another address is not missed.
+      - alert: TroupeArchiveBehind
+        expr: |
+          group by(cluster, job) (
+            troupe:point_age_seconds > 60
+            or (up{job=~"troupe-(archive|postgres)"} unless on(job, instance) troupe:point_age_seconds)
+            or (last_over_time(troupe:point_age_seconds[1d]) unless on(cluster, job) troupe:point_age_seconds))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} of cluster {{ $labels.cluster }} has no recent point, or cannot be scraped: its log says why"
+
       - alert: TroupeTopicHeldUp
         expr: troupe_topics_held_up > 0
         for: 1m

@@ -12,3 +12,10 @@ scrape_configs:
     # have the name troupe-node, and not their addresses.
     # scheme: https
     # tls_config: { server_name: troupe-node, ca_file: client/ca.crt, cert_file: client/tls.crt, key_file: client/tls.key }
+
+  # If the cluster has an archiver, add the address of its --metrics. For troupe-postgres, add a
+  # second such job with the name troupe-postgres. Both programs answer by plain HTTP.
+  # - job_name: troupe-archive
+  #   static_configs:
+  #     - targets: ["10.0.0.4:9465"]
+  #       labels: { cluster: troupe }

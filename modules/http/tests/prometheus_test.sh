@@ -1,6 +1,6 @@
 #!/bin/bash
 # A real Prometheus, with the shipped settings and rules, watches three nodes with the default
-# certificates while they wait to join, keep being killed, and die.
+# certificates while they wait to join, keep being killed, and die. It also watches their archiver.
 #
 #   prometheus_test.sh NODE_PROGRAM TROUPE REPOSITORY
 set -euo pipefail
@@ -107,13 +107,38 @@ tests:
       - eval_time: 10m
         expr: count(ALERTS{alertname="TroupeDiskNearlyFull", alertstate="firing"})
         exp_samples: [{labels: '{}', value: 2}]
+  # Only "well" has recent points: its archiver has come back at another address. "plain" has no
+  # archiver. The last point of "stuck" gets old, the archiver of "dead" has never answered, that of
+  # "empty" has stored nothing, and that of "gone" vanishes. Only the copy of "copied" is behind.
+  - interval: 1m
+    input_series:
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-archive", cluster="well", instance="a"}', values: 0+60x10 stale}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-archive", cluster="well", instance="b"}', values: _x12 720+60x30}
+      - {series: 'up{job="troupe-archive", cluster="well", instance="b"}', values: _x12 1+0x30}
+      - {series: 'up{job="troupe", cluster="plain", instance="c"}', values: 1+0x40}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-archive", cluster="stuck", instance="d"}', values: 0+60x10 600+0x30}
+      - {series: 'up{job="troupe-archive", cluster="dead", instance="e"}', values: 0+0x40}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-archive", cluster="empty", instance="f"}', values: 0+0x40}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="other", cluster="gone", instance="g"}', values: 0+60x10 stale}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-archive", cluster="copied", instance="h"}', values: 0+60x40}
+      - {series: 'troupe_newest_point_timestamp_seconds{job="troupe-postgres", cluster="copied", instance="i"}', values: 0+60x10 600+0x30}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by(cluster, job) (ALERTS{alertname="TroupeArchiveBehind", alertstate="firing"})
+        exp_samples:
+          - {labels: '{cluster="stuck", job="troupe-archive"}', value: 1}
+          - {labels: '{cluster="dead", job="troupe-archive"}', value: 1}
+          - {labels: '{cluster="empty", job="troupe-archive"}', value: 1}
+          - {labels: '{cluster="gone", job="other"}', value: 1}
+          - {labels: '{cluster="copied", job="troupe-postgres"}', value: 1}
 END
 promtool test rules "$folder/tests.yml"
 
 # Only the addresses and the times differ from the shipped files.
 sed -E 's/for: [0-9]+[sm]$/for: 1s/' "$rules/alerts.yml" >"$folder/alerts.yml"
 sed -e "s/\"10.0.0.1:7100\".*\]/$(printf "\"$host:%s\", " "${ports[@]}")]/" -e 's/15s/500ms/' \
-  -e 's/# \(scheme\|tls_config\):/\1:/' "$rules/prometheus.yml" >"$folder/prometheus.yml"
+  -e 's/# \(scheme\|tls_config\):/\1:/' -e '/# - job_name/,$ s/# //' -e "s/10.0.0.4:9465/$host:21017/" \
+  "$rules/prometheus.yml" >"$folder/prometheus.yml"
 promtool check config "$folder/prometheus.yml" >/dev/null
 prometheus --config.file="$folder/prometheus.yml" --storage.tsdb.path="$folder/data" \
   --web.listen-address="$host:$server" >"$folder/prometheus.log" 2>&1 &
@@ -159,6 +184,14 @@ start 2
 await '"9"' query 'sum(troupe_cluster_nodes{state="up"})'
 page 0 metrics | promtool check metrics
 is_quiet 'Troupe(Cluster|Node|Scrape|NoTargets).*'
+
+fires TroupeArchiveBehind
+"$troupe" archive "$folder/archive" --metrics "$host:21017" --nodes "${join%,}" --certs "$folder/client" \
+  --with-memory-only >"$folder/archiver.log" 2>&1 &
+is_quiet TroupeArchiveBehind
+curl -s "$host:21017/metrics" | promtool check metrics
+kill "$!"
+fires TroupeArchiveBehind
 
 # An orderly end is no kill.
 kills=0
