@@ -153,7 +153,7 @@ start kube-proxy --kubeconfig kubeconfig --cluster-cidr 10.88.0.0/24 --conntrack
   --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0 --oom-score-adj 0
 start coredns -conf Corefile
 
-for volume in volume-{1..8}; do
+for volume in volume-{1..14}; do
   mkdir "$volume"
   cat <<END
 ---

@@ -7,7 +7,7 @@ set -Eeuo pipefail
 here=$(dirname "$(readlink -f "$0")")
 image=$(readlink -f "$1") manifests=$(readlink -f "$2") troupe=$(readlink -f "$3")
 shift 3
-scenes=(kill grow update typo shrink careless delete lose forward backup)
+scenes=(kill grow update typo shrink careless delete lose forward backup archive)
 for scene; do
   [[ " ${scenes[*]} " == *" $scene "* ]] || { echo "no scene \"$scene\"; there are: ${scenes[*]}" >&2; exit 2; }
 done
@@ -79,21 +79,30 @@ grow() {
   scale 5
   await_whole
 }
+# The pods ask for less processor time, so that all fit on two cores, and an update leaves them less
+# time to recover.
+apply() {
+  kubectl kustomize "$1" | sed 's/cpu: .*/cpu: 100m/; s/minReadySeconds: .*/minReadySeconds: 5/' |
+    kubectl apply --warnings-as-errors --filename -
+}
+start_cluster() {
+  kubectl label namespace "$1" pod-security.kubernetes.io/enforce=restricted
+  kubectl create secret generic troupe-certs --from-file=certs/node
+  apply "$manifests"
+  await_whole
+}
 
-# Does what the guide says. But the pods ask for less processor time, so that five fit on two cores,
-# and an update leaves them less time to recover.
+# Does what the guide says.
 scene_start() {
   xz --decompress --stdout --force "$image" | ctr images import -
   ctr images tag "$(ctr images list --quiet | grep troupe-hello:)" registry.example/troupe-hello:{1,2}
   "$troupe" certs certs
-  kubectl label namespace default pod-security.kubernetes.io/enforce=restricted
-  kubectl create secret generic troupe-certs --from-file=certs/node
-  kubectl kustomize "$manifests" | sed 's/cpu: .*/cpu: 100m/; s/minReadySeconds: .*/minReadySeconds: 5/' |
-    kubectl apply --warnings-as-errors --filename -
-  await_whole
+  start_cluster default
   kubectl exec troupe-0 -- troupe call Greeter/world greet --nodes troupe:7100
   # Other pods of the application, such as its clients, must not count as nodes.
   [[ $(kubectl get services troupe troupe-nodes --output wide | grep -c component=node) == 2 ]]
+  # A client needs one label only.
+  [[ $(kubectl get networkpolicy troupe --output 'jsonpath={.spec.ingress[1].from}') != *matchLabels* ]]
 }
 
 # A node crashes, and Kubernetes starts it again in its pod.
@@ -205,6 +214,58 @@ scene_backup() {
   kubectl delete job restore
   kubectl exec troupe-0 -- troupe backup - >piped.backup 2>logs/piped
   kubectl exec --stdin troupe-0 -- troupe backup --verify - --temp-dir /data <piped.backup 2>logs/piped
+}
+
+start_archiver() {
+  kubectl create secret generic troupe-archive-certs --from-file=certs/client
+  kubectl create secret generic troupe-rclone --from-file=rclone.conf
+  apply "$manifests/archive"
+}
+archiver_says() { [[ $(kubectl logs deployment/troupe-archive) == *"$1"* ]]; }
+has_point_after() {
+  curl --silent --max-time 5 troupe-archive:9465/metrics |
+    awk -v time="$1" '$1 == "troupe_newest_point_timestamp_seconds" && $2 > time { found = 1 } END { exit !found }'
+}
+greet() { kubectl exec troupe-0 -- troupe call Greeter/archived greet; }
+
+# The archiver writes to a server through rclone, and loses its pod and its volume. Then a new cluster
+# in another namespace follows the runbook for the day when all disks are gone.
+scene_archive() {
+  local before replicas=$replicas place=rclone:store:archives/hello/1
+  mkdir -p store/archives/hello/{1,2}
+  rclone serve webdav store --config '' --addr 10.88.0.1:8080 &>logs/store &
+  printf '[store]\ntype = webdav\nurl = http://10.88.0.1:8080\n' >rclone.conf
+  start_archiver
+  await archiver_says "stored the point"
+  greet
+  kubectl delete deployment/troupe-archive persistentvolumeclaim/troupe-archive
+  greet
+  apply "$manifests/archive"
+  await has_point_after "$EPOCHREALTIME"
+  before=$(date --utc +%FT%T.%3NZ)
+  greet
+  await has_point_after "$EPOCHREALTIME"
+  [[ $(kubectl exec deployment/troupe-archive -- troupe archive --list "$place") == *points* ]]
+  kubectl delete --kustomize "$manifests/archive"
+  report "the archive has outlived its archiver"
+
+  replicas=3
+  kubectl create namespace restored
+  kubectl config set-context --current --namespace restored
+  start_cluster restored
+  start_archiver
+  await archiver_says "has the archive of another cluster"
+  kubectl set env cronjob/troupe-archive-restore "AT=$before"
+  kubectl create job restore --from cronjob/troupe-archive-restore
+  kubectl wait job/restore --for condition=Complete --timeout 4m || fail "$(kubectl logs job/restore)"
+  kubectl exec troupe-0 -- troupe release --as-service
+  [[ $(greet) == *'"times":3}' ]]
+  cp -r "$manifests/archive" next
+  sed -i 's#hello/1#hello/2#' next/kustomization.yaml
+  apply next
+  await archiver_says "stored the point"
+  kubectl config set-context --current --namespace default
+  kubectl delete namespace restored --wait=false
 }
 
 for scene in start "${@:-${scenes[@]}}"; do
