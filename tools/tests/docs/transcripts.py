@@ -8,6 +8,9 @@ differ, too.
 
 A reader types more slowly than this script, so a command whose output differs is tried again for a
 while: a one-way call or a workflow may still be under way.
+
+Only TEST_SIZE=full waits for `sleep 60`. Otherwise that command notes the time, and a later
+`--at -1m` stands for this time.
 """
 
 import concurrent.futures
@@ -58,6 +61,9 @@ class Terminal:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def run(self, command):
+        if os.environ.get("TEST_SIZE") != "full":
+            command = re.sub(r"^sleep 60$", "minute_ago=$(date +%s.%3N)", command)
+            command = command.replace("--at -1m", "--at @$minute_ago")
         if STARTS_NODE.match(command):
             command += f"\n{AWAIT_NODE}"
         self.shell.stdin.write(f"{command.replace('127.0.0.1', self.host)}\necho '{END}'\n")
