@@ -23,7 +23,9 @@ constexpr size_t kFeedPageEntriesMax = 2048;
 // A reading shares the states with the store, but keeps them alive when they change.
 constexpr size_t kReadingBytesMax = 64 << 20;
 constexpr size_t kReadingsMax = 4;
-constexpr absl::Duration kReadingKept = absl::Seconds(10);
+constexpr absl::Duration kReadingKept = absl::Seconds(10);  // After its last request.
+// A request lives for a few seconds, in which an archiver begins far fewer readings.
+constexpr size_t kReadingsRemembered = 256;
 constexpr size_t kFeedPartBytes = 4 * kChunkBytes;
 // An archiver reads each second. One that has not for so long is not waited for.
 constexpr absl::Duration kMoveWaitsForArchiver = absl::Seconds(3);
@@ -156,7 +158,7 @@ kj::Exception ReadingIsGone() {
 }  // namespace
 
 struct WorkerFeed::Reading {
-  absl::Time made;
+  absl::Time used;
   std::vector<FedShard> shards = {};
   std::vector<FedEntry> entries = {};
   size_t steps = 0;
@@ -169,6 +171,8 @@ void WorkerFeed::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
   const auto request = reader.getRoot<wire::FeedRequest>();
   const uint64_t id = request.getReading();
   local_shards_.note_taking().OnArchiver(asked_ = self_.Now());
+  if ((request.isRead() || request.isHold()) && !IsFirstRequestOf(id))
+    return call->Finish(Disconnected("a shard has moved, or a request has come twice"));
   switch (request.which()) {
     case wire::FeedRequest::READ:
       Keep(request);
@@ -200,10 +204,20 @@ void WorkerFeed::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
   call->Finish(Failed("this node does not know the request of the archiver: update the node"));
 }
 
+// A request comes again if a link breaks, and the request for another worker comes here if its
+// shard has moved. Neither may replace a reading: the archiver would join the parts of two, or
+// release a hold that has begun after those of the other workers have ended.
+bool WorkerFeed::IsFirstRequestOf(uint64_t reading) {
+  if (std::ranges::count(begun_, reading) > 0) return false;
+  if (begun_.size() == kReadingsRemembered) begun_.pop_front();
+  begun_.push_back(reading);
+  return true;
+}
+
 WorkerFeed::Reading& WorkerFeed::Keep(wire::FeedRequest::Reader request) {
   if (readings_.size() >= kReadingsMax) {
     readings_.erase(
-        std::ranges::min_element(readings_, {}, [](auto& one) { return one.second->made; }));
+        std::ranges::min_element(readings_, {}, [](auto& one) { return one.second->used; }));
   }
   Reading& reading =
       *(readings_[request.getReading()] = std::make_shared<Reading>(Reading{asked_}));
@@ -266,7 +280,8 @@ void WorkerFeed::AnswerWhenSafe(uint64_t id, kj::Own<InboundCall> call) {
 void WorkerFeed::AnswerPart(uint64_t id, uint32_t first, InboundCall& call) {
   const auto found = readings_.find(id);
   if (found == readings_.end()) return call.Finish(ReadingIsGone());
-  const Reading& reading = *found->second;
+  Reading& reading = *found->second;
+  reading.used = self_.Now();
   capnp::MallocMessageBuilder message;
   auto out = BeginFeedAnswer(message, self_.map->generation);
   out.setHeldMicros(static_cast<uint32_t>(absl::ToInt64Microseconds(reading.held)));
@@ -382,7 +397,7 @@ void WorkerFeed::PostponeMoves(std::vector<WantedMove>& moves) {
 
 void WorkerFeed::Tick(absl::Time now) {
   std::erase_if(readings_,
-                [now](const auto& one) { return now >= one.second->made + kReadingKept; });
+                [now](const auto& one) { return now >= one.second->used + kReadingKept; });
 }
 
 }  // namespace troupe

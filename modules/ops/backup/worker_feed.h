@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <vector>
@@ -35,6 +36,7 @@ class WorkerFeed {
     Version read_from = {};  // The archiver's last FeedPlace::from.
   };
 
+  bool IsFirstRequestOf(uint64_t reading);
   Reading& Keep(wire::FeedRequest::Reader request);
   void KeepShard(const FeedPlace& place, Reading& reading);
   void AnswerWhenSafe(uint64_t id, kj::Own<InboundCall> call);
@@ -48,6 +50,7 @@ class WorkerFeed {
   LocalShards& local_shards_;
   WorkerHold& hold_;
   std::map<uint64_t, std::shared_ptr<Reading>> readings_;
+  std::deque<uint64_t> begun_;  // The ids of the latest readings, also of those that have ended.
   absl::flat_hash_map<ShardId, Replicas> replicas_;
   absl::Time asked_ = absl::InfinitePast();
 };
