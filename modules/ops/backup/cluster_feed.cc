@@ -285,7 +285,7 @@ Task<CutHead> ClusterFeed::Cut() {
     });
   });
   auto held = co_await Settled(holding);
-  longest_hold_ = held.ok() ? absl::ZeroDuration() : Now() - began;
+  longest_hold_ = absl::ZeroDuration();
   auto releasing = ForEachWorker([this, reading](const WorkerRoute& worker) {
     const auto write = [reading](auto request) {
       request.setReading(reading);
@@ -295,6 +295,10 @@ Task<CutHead> ClusterFeed::Cut() {
     return TakeReading(worker, reading, first).AsPromise();
   });
   auto released = co_await Settled(releasing);
+  // A worker whose hold has run out does not say so. And no hold outlasts its limit, however long
+  // this process or that node was frozen.
+  if (!held.ok() || !released.ok()) longest_hold_ = Now() - began;
+  longest_hold_ = std::min(longest_hold_, limit);
   holds_paid_ = std::max(holds_paid_, began - kHoldsAveraged) + kTimePerHold * longest_hold_;
   ++counts_.holds;
   counts_.held += longest_hold_;
