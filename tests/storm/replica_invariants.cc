@@ -26,8 +26,8 @@ std::string Difference(const StoredActor& a, const StoredActor& b) {
   return a.books == b.books ? "" : "books";
 }
 
-// Returns the replica's entries in `range`, also those that only its disk has. Returns nothing if
-// that cannot be read.
+}  // namespace
+
 std::optional<ActorStore> ReadWhole(Cluster& cluster, const std::string& node,
                                     const ShardReplica& replica, const IdRange& range) {
   ActorStore out;
@@ -47,8 +47,6 @@ std::optional<ActorStore> ReadWhole(Cluster& cluster, const std::string& node,
   }
   return out;
 }
-
-}  // namespace
 
 void ReplicaInvariants::FindReplicas() {
   present_.clear();

@@ -16,6 +16,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,6 +27,11 @@
 #include "troupe/storm/ledger.h"
 
 namespace troupe::sim {
+
+// Returns the replica's entries in `range`, also those that only its disk has. Returns nothing if
+// that cannot be read.
+std::optional<ActorStore> ReadWhole(Cluster& cluster, const std::string& node,
+                                    const ShardReplica& replica, const IdRange& range);
 
 class ReplicaInvariants {
  public:

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "mutating.h"
+#include "troupe/ops/backup/feed_mutations.h"
 #include "troupe/storm/run.h"
 #include "troupe/transactions/protocol/transaction_mutations.h"
 
@@ -207,6 +208,13 @@ inline std::vector<BrokenRule> AllMutations() {
       {&kHoldIgnored, FoundBy::kModel, "BackupTest.WhoseHoldIsIgnoredIsFoundOut"},
       {&kColdTakenForAbsent, FoundBy::kTrial, "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut", "",
        StateChoice::kOnDisk},
+      {&kNotesSurviveSnapshot, FoundBy::kModel,
+       "FeedTest.HearsOfAnErasureThatANewPrimaryHasMissed"},
+      {&kBatchOnlyCompared, FoundBy::kModel, "FeedTest.ForgetsAHistoryThatOldDisksHaveUndone"},
+      {&kSeenNotChecked, FoundBy::kModel, "FeedTest.MustScanIfItsLastAnswerIsFromAnotherHistory"},
+      {&kUnsafeChangesFed, FoundBy::kModel, "FeedTest.GetsNoChangeThatAFailoverTakesBack"},
+      {&kColdTakenForErased, FoundBy::kModel, "FeedTest.GetsChangesThatHaveLeftTheMemory"},
+      {&kCutNotConfirmed, FoundBy::kModel, "FeedTest.GetsNoPointFromAFormerPrimary"},
   };
 }
 
