@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "exported_actors.h"
-#include "traders/trade.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/disk/disk.h"
 #include "troupe/patterns/topic_actor.h"
@@ -19,23 +18,6 @@ constexpr char kOperator[] = "operator";
 constexpr absl::Duration kBetweenBackups = absl::Milliseconds(600);
 constexpr size_t kBackupsRestored = 2;
 constexpr absl::Duration kRestoreLimit = absl::Minutes(3);
-
-struct MadeBackup {
-  TraderBooks before;  // What the traders had answered before it began.
-  ExportedActors actors;
-  size_t letters = 0;
-};
-
-// Leaves out the traders that do not answer in time.
-kj::Promise<void> ReadBooks(Client& client, absl::Duration limit, TraderBooks& out) {
-  kj::Vector<kj::Promise<void>> reads;
-  for (const std::string& key : TradeFloor::Everyone()) {
-    auto take = [&out, key](auto&& reply) { out[key] = TraderBook::From(reply.getState()); };
-    auto shown = client.Get<Trader>(key, {.deadline = limit}).Show().AsPromise();
-    reads.add(shown.then(kj::mv(take), [](kj::Exception&&) {}));
-  }
-  return kj::joinPromises(reads.releaseAsArray());
-}
 
 std::string WhyDealsAreOff(const TraderBooks& books) {
   std::multiset<uint64_t> deals;
@@ -105,7 +87,8 @@ Task<void> RestoreTraders(Client& client, StoredBackup backup) {
 }
 
 // Returns what is wrong, or an empty string.
-std::string CheckRestored(const MadeBackup& made, const WorkloadPlan& plan, Random random) {
+std::string CheckRestored(const BackupsToRestore::Kept& made, const WorkloadPlan& plan,
+                          Random random) {
   Registry registry;
   registry.With<Disk>();
   HostTraders(plan, registry);
@@ -120,12 +103,11 @@ std::string CheckRestored(const MadeBackup& made, const WorkloadPlan& plan, Rand
   Arena arena(cluster, random.Fork("arena"));
   Storm storm(arena, DrawNemeses(random));
   // A restore is short, so it begins when the first faults have struck.
-  auto restoring =
-      ClientAccess(client)
-          .timer()
-          .afterDelay(ToKj(arena.Within(absl::Seconds(3))))
-          .then([&] { return RestoreTraders(client, made.actors.backup()).AsPromise(); })
-          .eagerlyEvaluate(nullptr);
+  auto restoring = ClientAccess(client)
+                       .timer()
+                       .afterDelay(ToKj(arena.Within(absl::Seconds(3))))
+                       .then([&] { return RestoreTraders(client, made.backup).AsPromise(); })
+                       .eagerlyEvaluate(nullptr);
   storm.Rage(absl::Seconds(3));
   storm.Heal();
   cluster.Await(kj::mv(restoring), kRestoreLimit);
@@ -161,22 +143,17 @@ class Backups final : public Workload {
       auto made = co_await Settled(making);  // The faults may be too much for it.
     }
   }
-  // Keeps the backups in which most is under way.
   Task<void> MakeOne(absl::Duration hold_limit) {
-    const auto made = std::make_shared<MadeBackup>();
-    auto reading = ReadBooks(client_, absl::Milliseconds(200), made->before);
+    TraderBooks before;
+    auto reading = ReadBooks(client_, absl::Milliseconds(200), before);
     co_await reading;
-    auto taking = made->actors.Take(client_, hold_limit);
+    const auto actors = std::make_shared<ExportedActors>();
+    auto taking = actors->Take(client_, hold_limit);
     co_await taking;
     ++answered_;
-    try {
-      made->letters = BackupContents::Of(made->actors.backup()).letters.size();
-    } catch (const kj::Exception& malformed) {
-      Report(Words(malformed));
-    }
-    made_.push_back(made);
-    std::ranges::stable_sort(made_, std::greater(), &MadeBackup::letters);
-    made_.resize(std::min(made_.size(), kBackupsRestored));
+    const auto open = [actors](ShardId shard) { return actors->backup().open(shard); };
+    const std::string wrong = made_.Offer(std::move(before), {actors->backup().info, open});
+    if (!wrong.empty()) Report(wrong);
   }
 
   void Check() override {
@@ -186,22 +163,47 @@ class Backups final : public Workload {
     AwaitIdle();
   }
 
-  Sequel MakeSequel() override {
-    return [made = made_, plan = plan_, random = random_](const Problem& problem) {
-      for (int i = 0; const auto& one : made) {
-        const std::string wrong = CheckRestored(*one, plan, random.Fork(absl::StrCat(i++)));
-        if (!wrong.empty()) problem("backups", "after a restore, " + wrong);
-      }
-    };
-  }
+  Sequel MakeSequel() override { return made_.Restore(name_, plan_, random_); }
 
   const WorkloadPlan plan_;
   Client& client_;
-  std::vector<std::shared_ptr<const MadeBackup>> made_;
+  BackupsToRestore made_{kBackupsRestored};
   kj::Promise<void> running_ = nullptr;
 };
 
 }  // namespace
+
+kj::Promise<void> ReadBooks(Client& client, absl::Duration limit, TraderBooks& out) {
+  kj::Vector<kj::Promise<void>> reads;
+  for (const std::string& key : TradeFloor::Everyone()) {
+    auto take = [&out, key](auto&& reply) { out[key] = TraderBook::From(reply.getState()); };
+    auto shown = client.Get<Trader>(key, {.deadline = limit}).Show().AsPromise();
+    reads.add(shown.then(kj::mv(take), [](kj::Exception&&) {}));
+  }
+  return kj::joinPromises(reads.releaseAsArray());
+}
+
+std::string BackupsToRestore::Offer(TraderBooks before, StoredBackup backup) {
+  try {
+    const size_t letters = BackupContents::Of(backup).letters.size();
+    kept_.push_back({std::move(before), std::move(backup), letters});
+  } catch (const kj::Exception& malformed) {
+    return Words(malformed);
+  }
+  std::ranges::stable_sort(kept_, std::greater(), &Kept::letters);
+  kept_.resize(std::min(kept_.size(), count_));
+  return "";
+}
+
+Workload::Sequel BackupsToRestore::Restore(std::string checker, const WorkloadPlan& plan,
+                                           Random random) const {
+  return [kept = kept_, checker = std::move(checker), plan, random](const Problem& problem) {
+    for (int i = 0; const Kept& one : kept) {
+      const std::string wrong = CheckRestored(one, plan, random.Fork(absl::StrCat(i++)));
+      if (!wrong.empty()) problem(checker, "after a restore, " + wrong);
+    }
+  };
+}
 
 Workload::Maker MakeBackups(const WorkloadPlan& plan) {
   return [plan](Testbed& bed) { return std::make_unique<Backups>(bed, plan); };

@@ -4,6 +4,7 @@
 #include "archives.h"
 #include "backups.h"
 #include "diary.h"
+#include "points.h"
 #include "shops.h"
 #include "traders.h"
 #include "troupe/ops/status/status_report.h"
@@ -23,13 +24,18 @@ std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Re
     out.push_back(HostShops(plan, registry));
   Random random = Random(plan.seed).Fork("diaries");
   const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;
-  if (!chosen || !plan.one_process) return out;
-  const auto habits = std::make_shared<DiaryHabits>(random);
-  habits->clocks_jump = plan.clocks_jump;
-  Diaries::Register(registry, habits);
-  out.push_back([seed = plan.seed, habits](Testbed& bed) {
-    return std::make_unique<Diaries>(bed, Random(seed).Fork("diarists"), habits);
-  });
+  if (chosen && plan.one_process) {
+    const auto habits = std::make_shared<DiaryHabits>(random);
+    habits->clocks_jump = plan.clocks_jump;
+    Diaries::Register(registry, habits);
+    out.push_back([seed = plan.seed, habits](Testbed& bed) {
+      return std::make_unique<Diaries>(bed, Random(seed).Fork("diarists"), habits);
+    });
+  }
+  // It is checked last, when the others have stopped.
+  if (plan.one_process &&
+      (Random(plan.seed).Fork("archiver").Chance(0.4) || plan.choice == WorkloadChoice::kAll))
+    out.push_back(MakePoints(plan));
   return out;
 }
 
