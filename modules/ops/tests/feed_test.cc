@@ -12,6 +12,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/backup/feed_mutations.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/sim/sim_record_store.h"
 #include "vault.h"
 
 namespace troupe {
@@ -589,6 +590,28 @@ TEST_P(FeedTest, MarksTheFirstPointAfterALossUnlessTheTypeStartsEmpty) {
     EXPECT_FALSE(archive_->point().Has(At(0).id()));
     EXPECT_EQ(MakePoint().head.loss, "");
   }
+}
+
+TEST_P(FeedTest, MarksTheFirstPointThatLacksADamagedActor) {
+  sim::ClusterOptions options{.seed = GetParam(), .nodes = {"a"}, .on_disk = true};
+  options.node.replica.resident_bytes = 0;
+  options.node.disk.log_bytes = 1;
+  Begin(options);
+  cluster_->Await(At("damaged").Deposit(1));
+  for (int i = 0; i < 2; ++i) {
+    DepositEverywhere();
+    cluster_->Run(absl::Seconds(3));
+  }
+  EXPECT_TRUE(MakePoint().Has(At("damaged").id()));
+  cluster_->PowerOff("a", SimDiskAfter::kKeep);
+  auto& records = cluster_->world().disk("a").record_store();
+  for (const auto& [key, value] : records.contents()) {
+    if (key.ends_with("damaged")) records.Damage(key);
+  }
+  cluster_->Restart("a");
+  EXPECT_EQ(MakePoint().head.loss, "1 shards have got damaged records");
+  EXPECT_FALSE(archive_->point().Has(At("damaged").id()));
+  EXPECT_EQ(MakePoint().head.loss, "");
 }
 
 TEST_P(FeedTest, MarksTheFirstPointAfterARecoveryFromOneNode) {
