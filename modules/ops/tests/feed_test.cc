@@ -549,6 +549,7 @@ TEST_P(FeedTest, ThatFreezesInACutDelaysCallsBrieflyAndSoonGoesOn) {
   cluster_->Run(absl::Seconds(5));
   cluster_->world().Resume("archiver");
   EXPECT_NE(ErrorOf(kj::mv(cutting)), "no error");
+  EXPECT_NEAR(absl::ToDoubleMilliseconds(counts().held), 85, 5) << "it counts with its limit";
   EXPECT_TRUE(MakePoint().Has(At(0).id()));
 }
 
