@@ -427,6 +427,23 @@ TEST_P(FeedTest, IsRefusedToAClientThatIsNoOperator) {
 
 // ---- Cuts (A5, A6)
 
+TEST_P(FeedTest, GetsTheSameAsABackupOfAQuietCluster) {
+  Begin(OnDisk());
+  for (int i = 0; i < 8; ++i) Trade(i, i + 8);
+  Follow();
+  DepositEverywhere();
+  cluster_->Run(absl::Seconds(2));
+  tasks_.set = nullptr;
+  cluster_->Await(At(20).Close());
+  cluster_->Run(absl::Seconds(5));
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  const FedArchive::Point& point = MakePoint();
+  ASSERT_EQ(point.shards.size(), backup.backup().info.lineages.size());
+  for (const auto& [shard, entries] : point.shards)
+    EXPECT_TRUE(*entries == FedArchive::EntriesOf(backup.backup(), shard)) << shard;
+}
+
 // Letters reach c between the cut of the other nodes and its own.
 TEST_P(FeedTest, GetsNoLetterWithoutItsSending) {
   for (const bool mutated : MutationOffAndOn()) {
