@@ -7,7 +7,7 @@ troupe_layer(runtime ROOMS . tls os
           PkgConfig::UV Threads::Threads OpenSSL::SSL OpenSSL::Crypto
   HEADERS error.h ids.h log.h task.h version.h
   MODULE_HEADERS backoff.h certificates.h clock.h cluster_clock.h cut_short.h fail.h file_lines.h
-    flags.h hashed_id.h host.h json_text.h kj_time.h log_throttle.h machine_disk.h network.h
+    flags.h hashed_id.h host.h json_text.h kj_time.h log_throttle.h machine_disk.h mutation.h network.h
     printable.h random.h read_file.h recycled_promise.h reread.h service_budget.h shell_word.h
     socket_address.h task_group.h tasks.h thread_owner.h type_name.h uv_machine.h invariant.h)
 # A program keeps only the functions of troupe that it uses.
