@@ -34,7 +34,7 @@ std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Re
   }
   // It is checked last, when the others have stopped.
   if (plan.one_process &&
-      (Random(plan.seed).Fork("archiver").Chance(0.4) || plan.choice == WorkloadChoice::kAll))
+      (Random(plan.seed).Fork("archiver").Chance(0.3) || plan.choice == WorkloadChoice::kAll))
     out.push_back(MakePoints(plan));
   return out;
 }
