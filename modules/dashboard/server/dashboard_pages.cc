@@ -29,11 +29,11 @@ std::string ContentTypeOf(std::string_view name) {
 
 // A client that reads slowly misses some reports.
 struct StatusEvents final : HttpPages::Events {
-  StatusEvents(ClusterFeed& feed, std::string address) : reader(feed, std::move(address)) {}
+  StatusEvents(StatusFeed& feed, std::string address) : reader(feed, std::move(address)) {}
   kj::Promise<std::string> Next() override {
     return reader.Next().then([this] { return reader.Events(); });
   }
-  ClusterFeed::Reader reader;
+  StatusFeed::Reader reader;
 };
 
 }  // namespace
@@ -112,7 +112,7 @@ HttpReply DashboardPages::ShowFile(const HttpRequest& request) {
 
 kj::Promise<HttpReply> DashboardPages::ShowStatus() {
   if (auto why = feed_.WhyNot(""); !why.empty()) return Problem(503, why, "overloaded");
-  auto reader = kj::heap<ClusterFeed::Reader>(feed_, "");
+  auto reader = kj::heap<StatusFeed::Reader>(feed_, "");
   auto& known = *reader;
   return host_.timer()
       .timeoutAfter(ToKj(kStatusLimit), known.Next())

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "kj/async.h"
-#include "troupe/dashboard/server/cluster_feed.h"
+#include "troupe/dashboard/server/status_feed.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_call.h"
 #include "troupe/http/server/http_message.h"
@@ -73,7 +73,7 @@ class DashboardPages final : public HttpPages {
   JsonCalls& calls_;
   NodePages& pages_;
   ClusterLog log_;
-  ClusterFeed feed_;
+  StatusFeed feed_;
 };
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// ClusterFeed: gives web pages the status of the cluster, as JSON and as server-sent events.
+// StatusFeed: gives web pages the status of the cluster, as JSON and as server-sent events.
 //
 // Asks the nodes for their status only while somebody reads. For one event loop only.
 #pragma once
@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-class ClusterFeed {
+class StatusFeed {
  public:
   // How many readers one worker serves at the same time. Each gets a few kilobytes twice per
   // second.
@@ -26,16 +26,16 @@ class ClusterFeed {
   static constexpr size_t kReadersOfAddressMax = 48;
 
   // The arguments must outlive this object.
-  ClusterFeed(Host& host, NodePages& pages, ClusterLog& log)
+  StatusFeed(Host& host, NodePages& pages, ClusterLog& log)
       : host_(host), pages_(pages), log_(log) {}
-  KJ_DISALLOW_COPY(ClusterFeed);
+  KJ_DISALLOW_COPY(StatusFeed);
 
   // A reader of the status, such as a web page. Counts as one reader of the feed as long as the
   // object exists. The feed outlives it.
   class Reader {
    public:
     // `address` is the reader's address.
-    Reader(ClusterFeed& feed, std::string address) : feed_(feed), address_(std::move(address)) {
+    Reader(StatusFeed& feed, std::string address) : feed_(feed), address_(std::move(address)) {
       ++feed.readers_;
       ++feed.readers_of_[address_];
     }
@@ -54,7 +54,7 @@ class ClusterFeed {
     std::string Events();
 
    private:
-    ClusterFeed& feed_;
+    StatusFeed& feed_;
     const std::string address_;
     uint64_t seen_ = 0;
     uint64_t map_version_ = 0;

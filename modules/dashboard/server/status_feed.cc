@@ -1,4 +1,4 @@
-#include "troupe/dashboard/server/cluster_feed.h"
+#include "troupe/dashboard/server/status_feed.h"
 
 #include <algorithm>
 #include <utility>
@@ -70,7 +70,7 @@ Json JsonOfPlacement(const ClusterState& map) {
 
 }  // namespace
 
-std::string ClusterFeed::WhyNot(const std::string& address) const {
+std::string StatusFeed::WhyNot(const std::string& address) const {
   const auto own = readers_of_.find(address);
   const bool many = own != readers_of_.end() && own->second >= kReadersOfAddressMax;
   if (many || readers_ >= kReadersMax) {
@@ -80,7 +80,7 @@ std::string ClusterFeed::WhyNot(const std::string& address) const {
   return pages_.map() == nullptr ? "this node has no cluster map yet" : "";
 }
 
-kj::Promise<void> ClusterFeed::Reader::Next() {
+kj::Promise<void> StatusFeed::Reader::Next() {
   if (feed_.watch_ == nullptr) {
     ClientOptions options{.nodes = {}, .cluster_name = feed_.pages_.cluster(), .name = "dashboard"};
     for (const NodeEntry& node : feed_.pages_.map()->nodes) {
@@ -92,7 +92,7 @@ kj::Promise<void> ClusterFeed::Reader::Next() {
   return feed_.watch_->After(seen_).then([this] { seen_ = feed_.watch_->reports(); });
 }
 
-std::string ClusterFeed::Reader::Status() const {
+std::string StatusFeed::Reader::Status() const {
   const ClusterWatch& watch = *feed_.watch_;
   std::vector<Json> findings;
   for (const Finding& finding : FindingsOf(watch.report())) {
@@ -107,7 +107,7 @@ std::string ClusterFeed::Reader::Status() const {
       .text();
 }
 
-std::string ClusterFeed::Reader::Events() {
+std::string StatusFeed::Reader::Events() {
   const ClusterState& map = *feed_.watch_->map();
   std::string out;
   if (std::exchange(map_version_, map.version) != map.version) {
