@@ -21,6 +21,7 @@ namespace {
 
 // So that the newest stored point moves on while a backlog is uploaded.
 constexpr size_t kUploadedAtOnce = 64;
+constexpr size_t kScrubbedAtOnce = 32 << 20;
 
 // A kill has left this file behind. rclone names its own like "NAME.1a2b3c4d.partial".
 bool IsUnfinished(const std::string& path) {
@@ -208,6 +209,22 @@ bool ArchiveKeeper::Tidy() {
   DropCopies();
   KJ_IF_MAYBE (error, refusal) Throw(kj::mv(*error));
   return true;
+}
+
+void ArchiveKeeper::Scrub() {
+  size_t bytes = 0;
+  for (const auto& file : StoredFilesOfNewest()) {
+    for (const auto& [shard, listed] : file->manifest().shards) {
+      for (const FileBlock& block : listed.blocks) {
+        const std::pair end(file->name().to, block.offset + block.bytes);
+        if (end <= scrubbed_) continue;
+        scrubbed_ = end;
+        file->Read(block);
+        if ((bytes += block.bytes) >= kScrubbedAtOnce) return;
+      }
+    }
+  }
+  scrubbed_ = {};
 }
 
 // Somebody else may delete files, such as a rule of the bucket. All later points would be lost.

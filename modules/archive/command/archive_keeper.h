@@ -12,6 +12,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "point_writer.h"
@@ -40,6 +41,9 @@ class ArchiveKeeper {
   bool Store();  // Uploads the waiting files. Returns false if there were none.
   // Merges and deletes files. Returns false, and deletes nothing, if a later archiver has started.
   [[nodiscard]] bool Tidy();
+  // Reads the next part of the newest point's local files, and begins again at their end. Otherwise
+  // a damaged base would spoil all points until the next one. For the thread of Tidy().
+  void Scrub();
 
   std::optional<absl::Time> newest_stored() const;
   size_t waiting_files() const;
@@ -58,6 +62,7 @@ class ArchiveKeeper {
   const Options options_;
   kj::AutoCloseFd lock_;
   ArchiverStart start_;
+  std::pair<absl::Time, uint64_t> scrubbed_;  // The point of a file, and an offset in it.
 
   mutable std::mutex mutex_;  // For the rest.
   std::shared_ptr<const ArchivePoint> newest_;

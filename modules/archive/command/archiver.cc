@@ -53,8 +53,10 @@ Archiver::Archiver(Client& client, const ArchiveStore& store, ArchiveKeeper& kee
                              << std::endl;
                  }
                }),
-      tidying_("files are not merged or deleted", kTidyEvery,
-               [this] { is_replaced_ = is_replaced_ || !keeper_.Tidy(); }) {}
+      tidying_("files are not merged or deleted", kTidyEvery, [this] {
+        keeper_.Scrub();
+        is_replaced_ = is_replaced_ || !keeper_.Tidy();
+      }) {}
 
 absl::Time Archiver::Now() const { return ClientAccess(client_).host().clock().Now(); }
 
@@ -149,23 +151,24 @@ Task<void> Archiver::Step() {
   if (const std::string why = feed.WhyNoCut(); !why.empty()) co_return no_point_.Note(why);
   auto cutting = feed.Cut();
   CutHead cut = co_await cutting;
-  if (cut.cluster == cluster_) AddPoint(std::move(cut));
+  const SharedMap map = ClientAccess(client_).map();
+  if (cut.cluster == cluster_ && map != nullptr && map->cluster == cluster_)
+    AddPoint(std::move(cut), *map);
   const auto intervals =
       static_cast<int64_t>(1 + keeper_.waiting_files() / kWaitingFilesPerInterval);
   next_point_ = began + std::max(options_.every, kReadEvery * intervals);
   no_point_.End();
 }
 
-void Archiver::AddPoint(CutHead cut) {
+void Archiver::AddPoint(CutHead cut, const ClusterState& map) {
   if (!cut.loss.empty()) {
     PrintError(absl::StrCat("warning: the cluster has lost data before ", TextOfPoint(cut.at), ": ",
                             cut.loss, ". The last point before it stays for all of --keep"));
   }
   NewPoint point{std::move(cut), ClientAccess(client_).host().RandomId(), {}};
-  const SharedMap map = ClientAccess(client_).map();
-  for (const HostedType& type : map->types) {
-    const size_t set = map->RoleOfType(type);
-    point.homes[type.id] = {map->FirstShardOf(set), map->roles[set].shards};
+  for (const HostedType& type : map.types) {
+    const size_t set = map.RoleOfType(type);
+    point.homes[type.id] = {map.FirstShardOf(set), map.roles[set].shards};
   }
   point.schemas.reserve(schemas_.size());
   for (const auto& [type, schema] : schemas_) point.schemas.emplace_back(schema->encoded().bytes());

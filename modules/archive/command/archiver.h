@@ -46,7 +46,7 @@ class Archiver final : private FeedSink {
   bool is_writing() const;
   void RestartIfNeeded();
   Task<void> Step();
-  void AddPoint(CutHead cut);
+  void AddPoint(CutHead cut, const ClusterState& map);
   kj::Promise<void> AskForSchemas();
   void RecordBackup();
 

@@ -56,3 +56,12 @@ put_back
 # None of these errors has touched the cluster.
 says 'restored 1 actors' troupe restore "$place"
 says '{"balance":111}' troupe call Account/a balance
+
+# The archiver finds a damaged base by itself, or no later point could be restored.
+place=$work/second
+start_archiver "$place"
+kill_now archiver
+printf '\377' | dd of="$(echo "$place"/bases/*)" bs=1 seek=3 conv=notrunc status=none
+start_archiver "$place"
+until_true has_said archiver 'the archive gets a new base'
+until_true says 'is whole: 1 actors' troupe backup --verify "$place"
