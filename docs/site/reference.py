@@ -112,7 +112,7 @@ def metrics():
             rows.append([code(name), kind, ", ".join(map(code, labels)), cell(text)])
     return f"""# Metrics
 
-Each node serves these metrics at `/metrics`, in the format of Prometheus. Those of a module appear only if the program
+Nodes, and archivers with `--metrics`, serve these metrics at `/metrics`, in the format of Prometheus. Those of a module appear only if the program
 has that module. Names that begin with `troupe_cluster_` describe the whole cluster, as this node knows it, so do not
 add them up over the nodes. [Monitor a cluster](../guide/monitoring.md) says which to watch.
 
