@@ -32,16 +32,6 @@ std::string UnquotedForSql(std::string_view json) {
   return SqlTextOf(JsonDocument(json).root().text());
 }
 
-// Spells a time of RFC 3339 as SQLite's datetime() does. Such texts sort like their times, also if
-// only one of them has a fraction of a second.
-std::string InSqlSpelling(std::string time) {
-  const size_t separator = time.find('T');
-  if (separator == time.npos || !time.ends_with('Z')) return time;
-  time[separator] = ' ';
-  time.pop_back();
-  return time;
-}
-
 SqlColumn::Kind KindOfScalar(const MapScalar& example) {
   using enum SqlColumn::Kind;
   if (std::holds_alternative<double>(example)) return kReal;
@@ -121,10 +111,6 @@ SqlValue SqlColumn::FromJson(std::string_view json) const {
 
 std::string SqlTextOf(std::string_view bytes) {
   return IsUtf8(bytes) && bytes.find('\0') == bytes.npos ? std::string(bytes) : ShownKey(bytes);
-}
-
-std::string SqlTextOf(absl::Time time) {
-  return InSqlSpelling(FormatSpan(ValueForm::kTime, time - absl::UnixEpoch()));
 }
 
 SqlValue SqlValueOf(const MapScalar& scalar) {

@@ -47,7 +47,6 @@ struct SqlColumn {
 
 // Bytes that SQL cannot have as a text are escaped, as in the keys that `troupe call` takes.
 std::string SqlTextOf(std::string_view bytes);
-std::string SqlTextOf(absl::Time time);
 SqlValue SqlValueOf(const MapScalar& scalar);
 SqlValue SqlValueOf(const std::vector<MapScalar>& key);  // A JSON array, if it has several parts.
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "kj/common.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -19,6 +20,25 @@ constexpr int kSqlCacheKib = 64 << 10;  // Sorting takes as much again, and then
   const bool is_full = sqlite3_errcode(connection) == SQLITE_FULL;
   Throw(Failed(absl::StrCat(sqlite3_errmsg(connection),
                             is_full ? ": name a directory with more room in TMPDIR" : "")));
+}
+
+// `respelt` keeps the result if that is not a part of `bytes`.
+std::string_view CollatedText(const void* bytes, int size, std::string& respelt) {
+  constexpr size_t kDateLetters = 10;
+  const std::string_view text(static_cast<const char*>(bytes), static_cast<size_t>(size));
+  if (text.size() > kDateLetters && (text[kDateLetters] == 'T' || text.ends_with('Z'))) {
+    std::string time(text);
+    time[kDateLetters] = 'T';
+    auto span = ParseSpan(ValueForm::kTime, time);
+    if (!span) span = ParseSpan(ValueForm::kTime, time + "Z");
+    if (span) return respelt = SqlTextOf(absl::UnixEpoch() + *span);
+  }
+  return text.substr(0, text.find_last_not_of(' ') + 1);
+}
+
+int CompareSqlTimes(void*, int left_size, const void* left, int right_size, const void* right) {
+  std::string one, other;
+  return CollatedText(left, left_size, one).compare(CollatedText(right, right_size, other));
 }
 
 struct SqlBinder {
@@ -55,6 +75,18 @@ struct UserRules {
 };
 
 }  // namespace
+
+std::string InSqlSpelling(std::string time) {
+  const size_t separator = time.find('T');
+  if (separator == time.npos || !time.ends_with('Z')) return time;
+  time[separator] = ' ';
+  time.pop_back();
+  return time;
+}
+
+std::string SqlTextOf(absl::Time time) {
+  return InSqlSpelling(FormatSpan(ValueForm::kTime, time - absl::UnixEpoch()));
+}
 
 std::string QuotedSqlName(std::string_view name) {
   return absl::StrCat("\"", absl::StrReplaceAll(std::string(name), {{"\"", "\"\""}}), "\"");
@@ -115,6 +147,7 @@ SqlDatabase::SqlDatabase() : connection_(nullptr, sqlite3_close_v2) {
   // Otherwise a misspelt column in double quotes would be taken for a text.
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr);
+  sqlite3_create_collation(opened, kTimeCollation, SQLITE_UTF8, nullptr, CompareSqlTimes);
   Run(absl::StrCat("pragma cache_size = -", kSqlCacheKib));
 }
 

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <variant>
 
+#include "absl/time/time.h"
+
 struct sqlite3;
 struct sqlite3_stmt;
 
@@ -19,6 +21,14 @@ namespace troupe {
 
 using SqlValue = std::variant<std::monostate, int64_t, double, std::string>;  // The first is NULL.
 
+// The collation of the columns with times. Here it also takes '2030-01-31T12:00:00Z' for the time
+// that it is. It replaces one that is built into SQLite, so other programs can use the same tables.
+inline constexpr const char* kTimeCollation = "RTRIM";
+
+// Spells a time of RFC 3339 in UTC as SQLite's datetime() does. Such texts sort like their times,
+// also if only one of them has a fraction of a second.
+std::string InSqlSpelling(std::string time);
+std::string SqlTextOf(absl::Time time);
 std::string QuotedSqlName(std::string_view name);
 // Returns true if `sql` ends with a whole statement and its semicolon.
 bool IsCompleteSql(const std::string& sql);

@@ -32,14 +32,40 @@ std::string PlainSqlName(std::string name) {
 // SQLite takes a name only as it is spelt, whatever the case of its letters. So this misses no
 // table that a statement uses. A view has had its tables filled when it was created.
 bool MayName(std::string_view sql, const std::string& table) {
-  return absl::StrContains(absl::AsciiStrToLower(std::string(sql)), absl::AsciiStrToLower(table));
+  const std::string text = absl::StrCat(" ", absl::AsciiStrToLower(std::string(sql)), " ");
+  const std::string name = absl::AsciiStrToLower(table);
+  const auto continues = [](char letter) {
+    return letter == '_' || absl::ascii_isalnum(static_cast<uint8_t>(letter));
+  };
+  for (size_t at = text.find(name, 1); at < text.size() - 1; at = text.find(name, at + 1)) {
+    if (!continues(text[at - 1]) && !continues(text[at + name.size()])) return true;
+  }
+  return false;
 }
 
 }  // namespace
 
+std::string LackOfSchemas(const std::vector<HostedType>& types, const TypeSchemas& schemas) {
+  const bool is_on_disk = std::ranges::any_of(types, &HostedType::durable);
+  std::vector<std::string> names;
+  for (const HostedType& type : types) {
+    const auto is_its = [&type](const auto& schema) { return schema->id() == type.id; };
+    if (!type.retired && type.durable == is_on_disk && std::ranges::none_of(schemas, is_its))
+      names.push_back(type.name);
+  }
+  if (names.empty()) return "";
+  return absl::StrCat("it has no schema, and so no table, for ", absl::StrJoin(names, ", "));
+}
+
+std::string JoinLacks(const std::string& one, const std::string& other) {
+  return absl::StrCat(one, one.empty() || other.empty() ? "" : "; ", other);
+}
+
 Mirror::Mirror(MirrorSource source) : source_(std::move(source)) {
+  if (!source_.lacks.empty()) source_.on_warning("the copy is incomplete: " + source_.lacks);
   SqlNames names;
-  database_.Run(absl::StrCat("create table ", names.Take(kPointTable), " (time TEXT, lacks TEXT)"));
+  database_.Run(absl::StrCat("create table ", names.Take(kPointTable), " (time TEXT collate ",
+                             kTimeCollation, ", lacks TEXT)"));
   database_.Run(absl::StrCat("create table ", names.Take(TableFiller::kErrorsTable),
                              " (name TEXT, key TEXT, error TEXT)"));
   for (const auto& type : source_.schemas) {
@@ -70,6 +96,7 @@ void Mirror::AddTable(SqlNames& names, const TypeSchema& type, const TypeSchema:
   if (map == nullptr && type.state_version() != 0) add("state_version", kInteger);
   const auto declare = [](std::string* out, const SqlColumn& column) {
     absl::StrAppend(out, QuotedSqlName(column.name), " ", std::string(column.declared_type()));
+    if (column.kind == kTime) absl::StrAppend(out, " collate ", kTimeCollation);
   };
   database_.Run(absl::StrCat("create table ", QuotedSqlName(table.name), " (",
                              absl::StrJoin(table.columns, ", ", declare), ")"));
@@ -87,6 +114,11 @@ const MirrorTable* Mirror::FindTable(std::string_view name) const {
 std::string Mirror::AdviceOn(const std::string& error) const {
   absl::string_view word = error;
   if (absl::ConsumePrefix(&word, "no such table: ")) {
+    if (const MirrorTable* const table = FindTable({word.data(), word.size()})) {
+      return absl::StrCat("; the type ", table->type->name(),
+                          " is memory-only, so it is not copied into temporary files without "
+                          "--with-memory-only");
+    }
     std::vector<std::string> names;
     names.reserve(tables_.size());
     for (const MirrorTable& table : tables_) names.push_back(table.name);
@@ -108,44 +140,50 @@ std::string Mirror::AdviceOn(const std::string& error) const {
                  : "";
 }
 
-std::optional<SqlStatement> Mirror::Prepare(std::string_view& sql) {
-  std::optional<SqlStatement> statement;
+std::optional<SqlStatement> Mirror::Parse(std::string_view& sql) {
   try {
-    statement = database_.PrepareForUser(
+    return database_.PrepareForUser(
         sql, [this](std::string_view table) { return FindTable(table) != nullptr; });
   } catch (const kj::Exception& error) {
     Throw(Failed(Words(error) + AdviceOn(Words(error))));
   }
+}
+
+std::optional<SqlStatement> Mirror::Prepare(std::string_view& sql) {
+  std::string_view again = sql;
+  std::optional<SqlStatement> statement = Parse(sql);
   if (!statement) return statement;
-  if (MayName(statement->text(), kPointTable)) info();
   const bool needs_all = MayName(statement->text(), TableFiller::kErrorsTable);
   std::vector<MirrorTable*> needed;
   for (MirrorTable& table : tables_) {
-    const bool is_named = MayName(statement->text(), table.name);
-    if (table.is_filled || (!is_named && !needs_all)) continue;
-    info();
-    if (!copy_->left_out.contains(table.type->id())) {
-      needed.push_back(&table);
-    } else if (is_named) {
-      Throw(Failed(absl::StrCat("the type ", table.type->name(),
-                                " is memory-only, so it is not copied into temporary files "
-                                "without --with-memory-only")));
-    }
+    if (needs_all || MayName(statement->text(), table.name)) needed.push_back(&table);
   }
-  Fill(needed);
+  if (!copy_ && (!needed.empty() || MayName(statement->text(), kPointTable))) {
+    info();
+    statement = Parse(again);  // It may use a table that the copy turns out to lack.
+  }
+  Fill(std::move(needed));
   return statement;
 }
 
 const BackupInfo& Mirror::info() {
   if (copy_) return copy_->backup.info();
-  const BackupInfo& info = copy_.emplace(source_.copy()).backup.info();
-  const SqlValue point[] = {SqlTextOf(info.made_at), info.lacks.empty() ? SqlValue() : info.lacks};
+  const MirrorSource::Copy& copy = copy_.emplace(source_.copy());
+  for (MirrorTable& table : tables_) {
+    if (!copy.left_out.contains(table.type->id())) continue;
+    database_.Run("drop table " + QuotedSqlName(table.name));  // It would seem empty.
+    table.is_filled = true;
+  }
+  const BackupInfo& info = copy.backup.info();
+  const std::string lacks = JoinLacks(info.lacks, source_.lacks);
+  const SqlValue point[] = {SqlTextOf(info.made_at), lacks.empty() ? SqlValue() : lacks};
   database_.Run(absl::StrCat("insert into ", kPointTable, " values (?, ?)"), point);
   if (!info.lacks.empty()) source_.on_warning("the copy is incomplete: " + info.lacks);
   return info;
 }
 
-void Mirror::Fill(const std::vector<MirrorTable*>& tables) {
+void Mirror::Fill(std::vector<MirrorTable*> tables) {
+  std::erase_if(tables, [](const MirrorTable* table) { return table->is_filled; });
   if (tables.empty()) return;
   std::vector<std::string> warnings;
   database_.Transact([&] {
@@ -174,14 +212,9 @@ void Mirror::SaveAs(const std::string& path) {
     Throw(Failed(absl::StrCat(path, " exists: delete it, or name another file")));
   info();
   std::vector<MirrorTable*> needed;
-  for (MirrorTable& table : tables_) {
-    if (copy_->left_out.contains(table.type->id())) {
-      database_.Run("drop table if exists " + QuotedSqlName(table.name));  // It would seem empty.
-    } else if (!table.is_filled) {
-      needed.push_back(&table);
-    }
-  }
-  Fill(needed);
+  needed.reserve(tables_.size());
+  for (MirrorTable& table : tables_) needed.push_back(&table);
+  Fill(std::move(needed));
   ::unlink(unfinished.c_str());
   const kj::AutoCloseFd file(
       ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));

@@ -25,6 +25,11 @@ namespace troupe {
 
 using TypeSchemas = std::vector<std::shared_ptr<const TypeSchema>>;
 
+// Returns a text like BackupInfo::lacks that names the types without a schema. Retired types do not
+// count, and neither do memory-only ones beside durable ones, which copies usually leave out.
+std::string LackOfSchemas(const std::vector<HostedType>& types, const TypeSchemas& schemas);
+std::string JoinLacks(const std::string& one, const std::string& other);
+
 // The table of an actor type, or of one of its maps.
 struct MirrorTable {
   std::string name;
@@ -43,6 +48,7 @@ struct MirrorSource {
 
   TypeSchemas schemas;
   std::function<Copy()> copy;  // Called when a table is first filled.
+  std::string lacks = {};      // Of LackOfSchemas().
   // Says how many shards have been read, and how many rows they had.
   std::function<void(size_t shards, size_t all, uint64_t rows)> on_progress = [](auto...) {};
   // Gets what makes results incomplete or misleading.
@@ -67,7 +73,8 @@ class Mirror {
   void AddTable(SqlNames& names, const TypeSchema& type, const TypeSchema::StoredMap* map);
   const MirrorTable* FindTable(std::string_view name) const;
   std::string AdviceOn(const std::string& error) const;
-  void Fill(const std::vector<MirrorTable*>& tables);
+  std::optional<SqlStatement> Parse(std::string_view& sql);
+  void Fill(std::vector<MirrorTable*> tables);  // Those that are not filled yet.
 
   const MirrorSource source_;
   SqlDatabase database_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <cmath>
 #include <cwchar>
@@ -39,8 +40,14 @@ std::string PlainTextOf(const SqlValue& value) {
   return {digits.data(), std::to_chars(digits.begin(), digits.end(), *real, format).ptr};
 }
 
+void RequireWritten(const std::ostream& out) {
+  if (out) return;
+  if (errno == EPIPE) throw OutputClosed();
+  Throw(Failed("cannot write the result"));
+}
+
 void PrintLine(std::string& line, std::ostream& out) {
-  if (!(out << line << '\n')) Throw(Failed("cannot write the result"));
+  RequireWritten(out << line << '\n');
   line.clear();
 }
 
@@ -165,7 +172,7 @@ void PrintResult(SqlStatement& statement, ResultFormat format, std::ostream& out
   if (format == ResultFormat::kTable) PrintAsTable(statement, has_row, out);
   if (format == ResultFormat::kCsv) PrintAsCsv(statement, has_row, out);
   if (format == ResultFormat::kJson) PrintAsJson(statement, has_row, out);
-  if (!out.flush()) Throw(Failed("cannot write the result"));
+  RequireWritten(out.flush());
 }
 
 }  // namespace troupe

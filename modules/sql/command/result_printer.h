@@ -16,6 +16,8 @@ enum class ResultFormat : uint8_t {
   kJson,   // One object in each line.
 };
 
+struct OutputClosed {};  // Thrown if the reader of a pipe has gone, as `head` does.
+
 // Prints nothing for a statement without columns, such as `create index`.
 void PrintResult(SqlStatement& statement, ResultFormat format, std::ostream& out);
 

@@ -1,4 +1,4 @@
-// `troupe sql`: answers SQL from a copy of a running cluster, or from a backup.
+// `troupe sql`: answers SQL from a copy of a running cluster, a backup or an archive.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -13,31 +13,39 @@
 #include "sql_session.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/ops/backup/backup_stream.h"
+#include "troupe/ops/status/findings.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 constexpr int kExitWithWarnings = 3;
 constexpr absl::Duration kSqlPatience = absl::Minutes(2);  // Somebody waits for the answer.
+constexpr absl::Duration kSqlSilence = absl::Seconds(2);
 
 constexpr const char* kSqlHelp = R"(
-  sql [STATEMENTS]         answers SQL from one moment of the cluster, or of a backup with --from.
-                           Each type is a table: `troupe sql "select sum(cents) from Wallet"`.
+  sql [STATEMENTS]         answers SQL from one moment of the cluster, or with --from of a backup or
+                           archive. Each type is a table: `troupe sql "select sum(cents) from Wallet"`.
                            Without statements, it reads the standard input, or shows a prompt. The
                            exit code is 3 if the result may be incomplete)";
 
 struct SqlRequest {
   ClusterAccess cluster;
   std::optional<std::string> statements;
-  std::string from;
+  BackupSource from;
   std::string db;
   bool csv = false;
   ExportOptions options = {.patience = kSqlPatience};
 };
 
-absl::StatusOr<SqlRequest> ReadSqlRequest(const std::vector<std::string>& arguments) {
+absl::StatusOr<SqlRequest> ReadSqlRequest(std::vector<std::string> arguments) {
+  // Statements may begin with a comment, which is no flag.
+  for (std::string& word : arguments) {
+    if (word.starts_with("-- ") || (word.starts_with("--") && word.find('\n') != word.npos))
+      word.insert(0, " ");
+  }
   SqlRequest request;
   bool with_memory_only = false;
   int hold_ms = static_cast<int>(absl::ToInt64Milliseconds(request.options.hold_limit));
@@ -47,8 +55,10 @@ absl::StatusOr<SqlRequest> ReadSqlRequest(const std::vector<std::string>& argume
               [&request](const std::string& word) {
                 return !std::exchange(request.statements, word).has_value();
               });
-  flags.Text("from", "BACKUP", request.from,
-             "Reads this backup, or the newest one in this directory, in place of the cluster.");
+  flags.Text("from", "BACKUP", request.from.path,
+             "Reads a backup, the newest one in a directory, or an archive, in place of the "
+             "cluster. - is a pipe with a backup.");
+  request.from.AddFlags(flags);
   flags.Switch("csv", request.csv, "Prints CSV.");
   flags.Text("db", "FILE", request.db, "Saves all tables as a new database of SQLite.");
   flags.Switch("with-memory-only", with_memory_only,
@@ -58,53 +68,84 @@ absl::StatusOr<SqlRequest> ReadSqlRequest(const std::vector<std::string>& argume
   if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
   if (request.csv && request.cluster.json)
     return absl::InvalidArgumentError("sql: expected --csv or --json, got both");
+  if (request.from.path.empty() && !request.from.at.empty())
+    return absl::InvalidArgumentError("sql: --at needs an archive: name it with --from");
+  if (request.from.path == kPipePath && !request.statements && request.db.empty()) {
+    return absl::InvalidArgumentError(
+        "sql: with --from -, the standard input is the backup: give the statements as an argument");
+  }
   request.options.without_memory_only = !with_memory_only;
   request.options.hold_limit = absl::Milliseconds(hold_ms);
   return request;
 }
 
+// Says what is wrong with the cluster, if the command waits for a while. Ends with the result.
+kj::Promise<void> ExplainWaiting(Connection& connection) {
+  return ClientAccess(connection.client)
+      .timer()
+      .afterDelay(ToKj(kSqlSilence))
+      .then([&connection] { return AskForStatus(connection.client, kSqlSilence); })
+      .then([&connection](const StatusReport& report) -> kj::Promise<void> {
+        if (FindingsOf(report).front().grade != Grade::kBad) return ExplainWaiting(connection);
+        PrintError("waiting for the cluster: " + Summary(report));
+        return kj::READY_NOW;
+      })
+      .eagerlyEvaluate(nullptr);
+}
+
 MirrorSource SourceInCluster(const SqlRequest& request, const SavepointJudges& judges,
                              Progress& progress) {
   auto connection = std::make_shared<Connection>(request.cluster);
-  TypeSchemas schemas = FetchSchemas(*connection);
-  return {std::move(schemas), [connection, &request, &judges, &progress] {
-            kj::AutoCloseFd file = NamelessFileIn(DefaultDirectoryForBackups());
-            const std::string name = "a temporary file in " + DefaultDirectoryForBackups();
-            BackupStream stream(ClientAccess(connection->client).host(),
-                                kj::AutoCloseFd(::fcntl(file.get(), F_DUPFD_CLOEXEC, 0)), name);
-            Exported exported = ExportActors(*connection, request.options, stream, progress);
-            stream.Finish(std::move(exported.info), {}).wait(connection->wait_scope());
-            const auto stored =
-                BackupOnDisk::Of({std::make_shared<BackupFile>(name, kj::mv(file))});
-            return MirrorSource::Copy{{stored.backup, judges}, std::move(exported.left_out)};
-          }};
+  const auto explaining = ExplainWaiting(*connection);
+  MirrorSource source{FetchSchemas(*connection), nullptr};
+  source.lacks = LackOfSchemas(ClientAccess(connection->client).map()->types, source.schemas);
+  source.copy = [connection, &request, &judges, &progress] {
+    const auto explaining = ExplainWaiting(*connection);
+    kj::AutoCloseFd file = NamelessFileIn(request.from.temp_dir);
+    const std::string name = "a temporary file in " + request.from.temp_dir;
+    BackupStream stream(ClientAccess(connection->client).host(),
+                        kj::AutoCloseFd(::fcntl(file.get(), F_DUPFD_CLOEXEC, 0)), name);
+    Exported exported = ExportActors(*connection, request.options, stream, progress);
+    stream.Finish(std::move(exported.info), {}).wait(connection->wait_scope());
+    const auto stored = BackupOnDisk::Of({std::make_shared<BackupFile>(name, kj::mv(file))});
+    return MirrorSource::Copy{{stored.backup, judges}, std::move(exported.left_out)};
+  };
+  return source;
 }
 
-MirrorSource SourceInBackup(const SqlRequest& request, const SavepointJudges& judges) {
-  const StoredBackup backup = BackupOnDisk::Open(request.from).backup;
+MirrorSource SourceInBackup(const SqlRequest& request, const SavepointJudges& judges,
+                            const OpenedBackup& opened) {
+  const StoredBackup& backup = opened.backup;
   MirrorSource source{{}, [backup, &judges] { return MirrorSource::Copy{{backup, judges}}; }};
   for (const std::string& schema : backup.info.schemas)
     source.schemas.push_back(std::make_shared<TypeSchema>(Payload::Own(CopyWords(schema))));
-  if (!source.schemas.empty()) return source;
   try {
-    Connection connection(request.cluster);
-    source.schemas = FetchSchemas(connection);
+    // The point of an archive never takes the schemas of today.
+    if (source.schemas.empty() && opened.with_blobs) {
+      Connection connection(request.cluster);
+      source.schemas = FetchSchemas(connection);
+    }
   } catch (const kj::Exception& error) {
     Throw(
         Failed("this backup has no schemas, so name a running node of its service with --nodes: " +
                Words(error)));
   }
+  source.lacks = LackOfSchemas(backup.info.types, source.schemas);
   return source;
 }
 
-int RunSqlCommand(const std::vector<std::string>& arguments, const SavepointJudges& judges) {
+int RunSqlCommand(const std::vector<std::string>& arguments, const SavepointJudges& judges,
+                  const OpenArchive& open_archive) {
   const auto request = ReadSqlRequest(arguments);
   if (!request.ok()) return RefuseArguments(request.status());
   // For the widths of characters, and for typing them at the prompt.
   std::setlocale(LC_CTYPE, "C.UTF-8");  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
   Progress progress(Progress::Style::kBar);
-  MirrorSource source = request->from.empty() ? SourceInCluster(*request, judges, progress)
-                                              : SourceInBackup(*request, judges);
+  MirrorSource source =
+      request->from.path.empty()
+          ? SourceInCluster(*request, judges, progress)
+          : SourceInBackup(*request, judges, OpenBackup(request->from, open_archive, progress));
+  progress.End();
   source.on_progress = [&progress](size_t shards, size_t all, uint64_t rows) {
     if (shards == 0) progress.Begin("filling tables");
     shards < all ? progress.Set(absl::StrCat(rows, " rows"), shards, all) : progress.End();
@@ -121,12 +162,17 @@ int RunSqlCommand(const std::vector<std::string>& arguments, const SavepointJudg
                      : request->cluster.json ? kJson
                                              : kTable,
                      std::cout);
-  if (request->statements) {
-    session.Run(*request->statements);
-  } else if (::isatty(STDIN_FILENO) != 1) {
-    session.Run(std::string(std::istreambuf_iterator<char>(std::cin), {}));
-  } else if (request->db.empty()) {
-    session.RunPrompt();
+  try {
+    if (request->statements) {
+      session.Run(*request->statements);
+    } else if (::isatty(STDIN_FILENO) == 1) {
+      if (request->db.empty()) session.RunPrompt();
+    } else if (request->from.path != kPipePath) {
+      session.Run(std::string(std::istreambuf_iterator<char>(std::cin), {}));
+    }
+  } catch (const OutputClosed&) {
+    if (!request->db.empty())
+      Throw(Failed("the output was closed, so " + request->db + " is not saved"));
   }
   if (!request->db.empty()) mirror.SaveAs(request->db);
   return code;
@@ -137,8 +183,9 @@ int RunSqlCommand(const std::vector<std::string>& arguments, const SavepointJudg
 void AddSqlCommands(ModuleCommands& modules) {
   modules.help_entries["sql"] = kSqlHelp;
   modules.commands.push_back(
-      {"sql", [judges = modules.savepoint_judges](const std::vector<std::string>& arguments) {
-         return RunSqlCommand(arguments, judges);
+      {"sql", [judges = modules.savepoint_judges,
+               open_archive = modules.open_archive](const std::vector<std::string>& arguments) {
+         return RunSqlCommand(arguments, judges, open_archive);
        }});
 }
 

@@ -2,6 +2,7 @@
 
 #include <editline/readline.h>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
@@ -39,15 +40,30 @@ void OnCtrlC(int) {
 // A comment before a line with a dot does not make that a part of a statement.
 bool HasOnlyComments(const std::string& sql) { return IsCompleteSql(";" + sql); }
 
+std::string_view WithoutLeadingComments(std::string_view sql) {
+  for (;;) {
+    sql.remove_prefix(std::min(sql.find_first_not_of(" \t\r\n;"), sql.size()));
+    if (!sql.starts_with("--") && !sql.starts_with("/*")) return sql;
+    const std::string_view end = sql[0] == '-' ? "\n" : "*/";
+    const size_t at = sql.find(end, 2);
+    sql.remove_prefix(at == sql.npos ? sql.size() : at + end.size());
+  }
+}
+
 }  // namespace
 
 void SqlSession::Run(std::string_view text) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  for (const absl::string_view line :
-       absl::StrSplit(absl::string_view(text.data(), text.size()), '\n')) {
-    if (!has_quit_) TakeLine({line.data(), line.size()});
+  const absl::string_view all = absl::StripTrailingAsciiWhitespace({text.data(), text.size()});
+  try {
+    for (const absl::string_view line : absl::StrSplit(all, '\n')) {
+      if (!has_quit_) TakeLine({line.data(), line.size()});
+    }
+    RunPending();
+  } catch (const kj::Exception& error) {
+    if (!absl::StrContains(all, '\n')) throw;
+    Throw(Failed(absl::StrCat("line ", running_line_, ": ", Words(error))));
   }
-  RunPending();
 }
 
 void SqlSession::RunPrompt() {
@@ -78,6 +94,7 @@ void SqlSession::RunPrompt() {
 }
 
 void SqlSession::TakeLine(std::string_view line) {
+  running_line_ = ++lines_;
   const absl::string_view words = absl::StripAsciiWhitespace({line.data(), line.size()});
   if (absl::StartsWith(words, ".") && HasOnlyComments(pending_)) {
     pending_.clear();
@@ -90,8 +107,13 @@ void SqlSession::TakeLine(std::string_view line) {
 
 void SqlSession::RunPending() {
   const std::string text = std::exchange(pending_, {});
-  std::string_view sql = text;
-  while (auto statement = mirror_.Prepare(sql)) PrintResult(*statement, format_, out_);
+  running_line_ = lines_ + 1 - static_cast<size_t>(std::ranges::count(text, '\n'));
+  const char* counted = text.data();
+  for (std::string_view sql = text; !(sql = WithoutLeadingComments(sql)).empty();) {
+    running_line_ += static_cast<size_t>(std::count(counted, sql.data(), '\n'));
+    counted = sql.data();
+    if (auto statement = mirror_.Prepare(sql)) PrintResult(*statement, format_, out_);
+  }
 }
 
 void SqlSession::RunDotCommand(std::string_view line) {

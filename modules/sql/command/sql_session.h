@@ -17,7 +17,8 @@ class SqlSession {
   SqlSession(Mirror& mirror, ResultFormat format, std::ostream& out)
       : mirror_(mirror), format_(format), out_(out) {}
 
-  // The last statement needs no semicolon. Stops at the first error, and throws it.
+  // The last statement needs no semicolon. Stops at the first error, and throws it, with the number
+  // of its line if the text has several.
   void Run(std::string_view text);
   // Reads from the terminal until its user quits. Prints errors, and goes on.
   void RunPrompt();
@@ -31,7 +32,9 @@ class SqlSession {
   Mirror& mirror_;
   ResultFormat format_;
   std::ostream& out_;
-  std::string pending_;  // The lines of a statement that has not ended yet.
+  std::string pending_;      // The lines of a statement that has not ended yet.
+  size_t lines_ = 0;         // How many have been taken.
+  size_t running_line_ = 0;  // Where the statement or command begins that ran last.
   bool has_quit_ = false;
 };
 

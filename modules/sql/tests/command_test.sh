@@ -24,6 +24,12 @@ prints $'key    points\n-----  ------\nnorth       7\nsouth      30' "$command" 
 prints $'"entry"\n"\'=1+1"\n"Zoë"\n"ann"' \
   "$command" sql --csv 'select entry from Leaderboard_scores order by 1'
 prints '{"n":2}' "$command" sql --json <<<'select count(*) n from Leaderboard'
+prints '{"n":2}' "$command" sql --json $'-- All boards.\nselect count(*) n from Leaderboard'
+prints '{"i":1}' bash -o pipefail -c '"$0" sql --json "$1" | head -n 1' "$command" \
+  'with c(i) as (select 1 union all select i from c) select i from c'
+fails_with '--at needs an archive' "$command" sql --at -1m 'select 1'
+"$command" backup - 2>/dev/null |
+  prints '{"n":2}' "$command" sql --json --from - 'select count(*) n from Leaderboard'
 [[ -z $(ls -A "$TMPDIR") ]]
 
 "$command" sql --db "$work/copy.db" <<<'create table own as select * from Leaderboard_scores'

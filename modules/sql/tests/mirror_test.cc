@@ -92,7 +92,7 @@ class MirrorTest : public ClusterFixture {
         {std::make_shared<TypeSchema>(EncodeTypeSchema(*registry_.Find(capnp::typeId<Stall>())))},
         [this] {
           ++copies_;
-          return MirrorSource::Copy{{backup_, judges_}};
+          return MirrorSource::Copy{{backup_, judges_}, left_out_};
         }};
     source.on_warning = [this](const std::string& warning) { warnings_.push_back(warning); };
     Mirror mirror(std::move(source));
@@ -142,6 +142,7 @@ class MirrorTest : public ClusterFixture {
   SavepointJudges judges_;
   ExportedActors exported_;
   StoredBackup backup_;
+  std::set<uint64_t> left_out_;
   std::vector<std::string> warnings_;
   int copies_ = 0, movers_ = 0, moves_ = 0;
   bool stops_ = false;
@@ -190,6 +191,27 @@ TEST_P(MirrorTest, ExplainsAFaultyStatementBeforeItCopiesAnything) {
   EXPECT_EQ(Ask("\xef\xbb\xbf-- All.\r\n.tables\r\n"),
             "Stall\nStall_drawers\nStall_old_receipts\n");
   EXPECT_EQ(copies_, 0);
+}
+
+TEST_P(MirrorTest, NamesTheLineOfAFaultyStatement) {
+  EXPECT_THAT(Ask("select 1;\n\nselect 2; -- Next:\n/* a\nb */ select\n nothing;\nselect 3"),
+              ::testing::StartsWith("line 5: no such column"));
+  EXPECT_THAT(Ask("select 1;\n.nothing\n"), ::testing::StartsWith("line 2: there is no command"));
+}
+
+TEST_P(MirrorTest, ComparesTimesInAnySpelling) {
+  cluster_->Await(At("0").Decorate(At("other")));
+  Cut();
+  EXPECT_EQ(Ask("select since > '1970-01-02T00:00:00Z' a, since = '1970-01-02T01:00:00.5+01:00' b, "
+                "since < '1970-01-02T00:00:00.4' c from Stall"),
+            "\"a\",\"b\",\"c\"\n1,1,0\n");
+}
+
+TEST_P(MirrorTest, RefusesOnlyAStatementThatUsesATypeWhichIsLeftOut) {
+  Cut();
+  left_out_ = {capnp::typeId<Stall>()};
+  EXPECT_EQ(Ask("select 1 installed, 'stall' stall"), "\"installed\",\"stall\"\n1,\"stall\"\n");
+  EXPECT_THAT(Ask("select count(*) from stall"), HasSubstr("Stall is memory-only"));
 }
 
 TEST_P(MirrorTest, CountsWhatCannotBeReadAndShowsTheRest) {
