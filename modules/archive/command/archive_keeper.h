@@ -46,12 +46,12 @@ class ArchiveKeeper {
   void Scrub();
 
   std::optional<absl::Time> newest_stored() const;
+  std::shared_ptr<const ArchivePoint> newest() const;  // Null if there is no point.
   size_t waiting_files() const;
 
  private:
   void Lock();
   void Resume(std::vector<std::string> stored);
-  std::shared_ptr<const ArchivePoint> newest() const;
   bool MergeOnce();
   void Replace(const PointFiles& files, std::shared_ptr<const PointFile> merged);
   void RequireFiles(const PointFiles& files, const ArchiveIndex& index);

@@ -11,6 +11,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -56,7 +57,16 @@ Archiver::Archiver(Client& client, const ArchiveStore& store, ArchiveKeeper& kee
       tidying_("files are not merged or deleted", kTidyEvery, [this] {
         keeper_.Scrub();
         is_replaced_ = is_replaced_ || !keeper_.Tidy();
-      }) {}
+      }) {
+  // No point shall lack a schema that the one before it had, also if no node hosts the type now.
+  if (const auto newest = keeper.newest()) {
+    const BackupInfo info = newest->Info();
+    for (const std::string& bytes : info.schemas) {
+      auto schema = std::make_shared<const TypeSchema>(Payload::Own(CopyWords(bytes)));
+      schemas_[schema->id()] = schema;
+    }
+  }
+}
 
 absl::Time Archiver::Now() const { return ClientAccess(client_).host().clock().Now(); }
 
