@@ -41,14 +41,17 @@ ArchivePoint ArchiveReader::PointAt(absl::Time at) const {
   }
 }
 
-PointFiles ArchiveReader::StepsAfter(absl::Time at, Id128 id) const {
+PointFiles ArchiveReader::StepsAfter(absl::Time at, Id128 id, Steps wanted) const {
   const ArchiveIndex listed(store_->List(ArchiveName::FolderOfChangesFrom(at)));
   std::vector<ArchiveName> steps;
   for (absl::Time from = at;; from = steps.back().to) {
     const ArchiveName* best = nullptr;
     // The points of a former archiver may lead nowhere.
     for (const ArchiveName& name : listed.files()) {
-      if (name.from == from && (best == nullptr || name.writer >= best->writer)) best = &name;
+      if (name.from != from) continue;
+      if (best == nullptr || name.writer > best->writer ||
+          (name.writer == best->writer && wanted == Steps::kLongest))
+        best = &name;
     }
     if (best == nullptr) break;
     steps.push_back(*best);

@@ -3,6 +3,7 @@
 // For one thread. All functions block, and throw FAILED. Rules: modules/archive/README.md A8, A9.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,9 +24,10 @@ class ArchiveReader {
   ArchivePoint PointAt(absl::Time at = absl::InfiniteFuture()) const;
   PointFiles Open(const std::vector<ArchiveName>& names) const;
   // Returns files of which the first builds on exactly this point, and each further one on the one
-  // before it. They are the longest steps that one short listing shows. If there is none for some
-  // seconds, look whether the index has a newer point, and compare all of that (A9).
-  PointFiles StepsAfter(absl::Time at, Id128 id) const;
+  // before it. They are the longest or shortest steps that one short listing shows. If there is
+  // none for some seconds, look whether the index has a newer point, and compare all of that (A9).
+  enum class Steps : uint8_t { kLongest, kShortest };
+  PointFiles StepsAfter(absl::Time at, Id128 id, Steps wanted = Steps::kLongest) const;
 
  private:
   std::string fetched_;  // A temporary directory. Empty unless the archive is behind rclone.
