@@ -2,16 +2,15 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/actor_books.h"
+#include "troupe/ops/backup/stored_log.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -65,8 +64,7 @@ class Survey {
   }
 
   void ReadShard(ShardId shard) {
-    std::deque<std::string> bytes;
-    ChannelLog::Segments segments;
+    StoredLog& log = logs_.try_emplace(shard, shard).first->second;
     std::optional<ActorId> last;
     for (const auto next = backup_.open(shard); const auto page = next();) {
       out_.bytes += page->bytes().size();
@@ -75,30 +73,24 @@ class Survey {
         if (image.kind != ActorUpdate::Kind::kImage || last >= id)
           Refuse(shard, "the actors are out of order");
         last = id;
-        if (ChannelLog::IsSegment(id)) segments[id] = bytes.emplace_back(image.books);
+        log.Take(image);
         if (id.type == kRowType) continue;
         ActorBooks::Read(image.books, {});
         ++out_.actors;
         out_.types.insert(id.type);
       }
     }
-    ReadLog(shard, segments);
+    log.Replay([&](const HeldLetter& letter) { TakeLetter(letter, shard, log.log()); });
   }
 
-  void ReadLog(ShardId shard, const ChannelLog::Segments& segments) {
-    ChannelLog& log = logs_.try_emplace(shard, shard, 0).first->second;
-    const ChannelLog::Loaded loaded = log.Load(segments);
-    if (loaded.malformed) Refuse(shard, "the log of calls cannot be read");
-    for (HeldLetter* letter : loaded.letters) {
-      absl::Duration left = letter->timed() ? letter->deadline - absl::Time() : absl::Duration();
-      if (letter->kind() == Letter::Kind::kAsk && left > absl::ZeroDuration())
-        left = kRestoredCallTime;
-      if (FailsWithItsReceiver(*letter) && !backup_.info.lineages.contains(letter->postmark().to)) {
-        FailAsLost(*letter);
-      } else if (!EndsWithItsCluster(*letter)) {
-        letters_[OrderOf(*letter, shard, log)].push_back({DueIfLost(*letter), left});
-      }
-      log.Remove(*letter);
+  void TakeLetter(const HeldLetter& letter, ShardId shard, const ChannelLog& log) {
+    absl::Duration left = letter.timed() ? letter.deadline - absl::Time() : absl::Duration();
+    if (letter.kind() == Letter::Kind::kAsk && left > absl::ZeroDuration())
+      left = kRestoredCallTime;
+    if (FailsWithItsReceiver(letter) && !backup_.info.lineages.contains(letter.postmark().to)) {
+      FailAsLost(letter);
+    } else if (!EndsWithItsCluster(letter)) {
+      letters_[OrderOf(letter, shard, log)].push_back({DueIfLost(letter), left});
     }
   }
 
@@ -126,14 +118,14 @@ class Survey {
   bool WouldBeTaken(const Letter& letter) const {
     const auto& [sender, number, from, to] = letter.postmark();
     if (!logs_.contains(to)) return true;
-    return number > logs_.at(to).TakenFrom(sender) &&
+    return number > logs_.at(to).log().TakenFrom(sender) &&
            (letter.kind() != Letter::Kind::kAsk ||
             letter.note<AskNote>().lineage == backup_.info.lineages.at(to));
   }
 
   const StoredBackup& backup_;
   BackupContents out_;
-  std::map<ShardId, ChannelLog> logs_;
+  std::map<ShardId, StoredLog> logs_;
   std::array<std::vector<OpenLetter>, kLetterOrders> letters_;
 };
 

@@ -1,12 +1,13 @@
 #include "troupe/ops/backup/settled_backup.h"
 
-#include <deque>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/channels/channel_log.h"
+#include "troupe/ops/backup/open_savepoints.h"
+#include "troupe/ops/backup/stored_log.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -14,20 +15,6 @@ namespace {
 
 // The highest bit marks the old value of a row (names/row_id.h).
 bool IsRowOfSavepoint(uint64_t id) { return TableOfRow(id) == kSavepointTable || id >> 63 != 0; }
-
-struct TentativeActor {
-  ShardId shard = 0;
-  std::map<uint64_t, Row> stored = {};  // Only the rows of its savepoint.
-  std::unique_ptr<Savepoint> savepoint = nullptr;
-
-  ActorRows AsRows() const {
-    return {~TableSet(), [this](uint64_t id) {
-              const auto found = stored.find(id);
-              return found == stored.end() ? nullptr : found->second;
-            }};
-  }
-};
-using TentativeActors = std::map<ActorId, TentativeActor>;
 
 // Rows come before actors, and the shard's own rows before all others.
 void ReadWhile(const StoredBackup& backup, ShardId shard,
@@ -39,74 +26,93 @@ void ReadWhile(const StoredBackup& backup, ShardId shard,
   }
 }
 
-TentativeActors FindTentativeActors(const StoredBackup& backup) {
-  TentativeActors actors;
-  for (const auto& entry : backup.info.lineages) {
+}  // namespace
+
+// ---- OpenSavepoints
+
+ActorRows OpenSavepoints::Tentative::AsRows() const {
+  return {~TableSet(), [this](uint64_t id) {
+            const auto found = stored.find(id);
+            return found == stored.end() ? nullptr : found->second;
+          }};
+}
+
+void OpenSavepoints::ReadRows(const StoredBackup& changes) {
+  std::set<ActorId> changed;
+  for (const auto& entry : changes.info.lineages) {
     const ShardId shard = entry.first;
-    ReadWhile(backup, shard, [&](const ActorUpdate& image) {
+    ReadWhile(changes, shard, [&](const ActorUpdate& image) {
       const auto row = RowId::Decode(ActorId(image.actor));
       if (row && row->owner.type != 0 && IsRowOfSavepoint(row->id)) {
-        TentativeActor& actor = actors[row->owner];
+        changed.insert(row->owner);
+        Tentative& actor = actors_[row->owner];
         actor.shard = shard;
-        actor.stored[row->id] = std::make_shared<const std::string>(image.state);
+        actor.stored.erase(row->id);
+        if (image.kind != ActorUpdate::Kind::kTombstone)
+          actor.stored[row->id] = std::make_shared<const std::string>(image.state);
       }
       return image.actor.type <= kRowType;
     });
   }
-  for (auto& [id, actor] : actors) {
+  for (const ActorId& id : changed) {
+    Tentative& actor = actors_.at(id);
     ActorRows rows = actor.AsRows();
-    actor.savepoint = Savepoint::Load(rows);
-  }
-  std::erase_if(actors, [](const auto& entry) { return entry.second.savepoint == nullptr; });
-  return actors;
-}
-
-void ForEachLetter(const StoredBackup& backup, ShardId shard,
-                   absl::FunctionRef<void(const Letter&)> take) {
-  std::deque<std::string> bytes;
-  ChannelLog::Segments segments;
-  ReadWhile(backup, shard, [&](const ActorUpdate& image) {
-    const ActorId id(image.actor);
-    if (ChannelLog::IsSegment(id)) segments[id] = bytes.emplace_back(image.books);
-    return IsShardsOwn(id);
-  });
-  ChannelLog log(shard, 0);
-  const ChannelLog::Loaded loaded = log.Load(segments);
-  if (loaded.malformed)
-    Throw(Failed(absl::StrCat("the backup is malformed: the log of calls of shard ", shard)));
-  for (HeldLetter* letter : loaded.letters) {
-    take(*letter);
-    log.Remove(*letter);
+    const auto former = std::exchange(actor.savepoint, Savepoint::Load(rows));
+    if (actor.savepoint == nullptr) {
+      actors_.erase(id);
+    } else if (former != nullptr &&
+               (former->claim != actor.savepoint->claim || former->turn != actor.savepoint->turn)) {
+      actor.is_final = false;
+    }
   }
 }
 
-}  // namespace
-
-SettledBackup::SettledBackup(StoredBackup backup, const SavepointJudges& judges)
-    : backup_(std::move(backup)) {
-  TentativeActors actors = FindTentativeActors(backup_);
-  for (const auto& [id, actor] : actors) {
+// The letter that makes changes final is sent after their savepoint is stored. So no cut has it
+// before it has the savepoint, and the letters of earlier cuts need not be read again.
+void OpenSavepoints::Apply(const StoredBackup& changes, const SavepointJudges& judges) {
+  ReadRows(changes);
+  if (actors_.empty()) return;
+  for (const auto& [id, actor] : actors_) {
     if (judges.contains(actor.savepoint->holder)) continue;
     Throw(Failed(absl::StrCat("an actor is locked by the module with table ",
                               actor.savepoint->holder, ", which this program was built without")));
   }
-  for (const auto& [shard, lineage] : backup_.info.lineages) {
-    if (actors.empty()) break;
-    ForEachLetter(backup_, shard, [&](const Letter& letter) {
-      const auto found = actors.find(ActorId(letter.target()));
-      if (found == actors.end()) return;
+  for (const auto& [shard, lineage] : changes.info.lineages) {
+    StoredLog log(shard);
+    ReadWhile(changes, shard, [&log](const ActorUpdate& image) {
+      log.Take(image);
+      return IsShardsOwn(image.actor);
+    });
+    log.Replay([&](const Letter& letter) {
+      const auto found = actors_.find(ActorId(letter.target()));
+      if (found == actors_.end()) return;
       const Savepoint& savepoint = *found->second.savepoint;
-      if (judges.at(savepoint.holder)(letter, savepoint)) actors.erase(found);
+      found->second.is_final |= judges.at(savepoint.holder)(letter, savepoint);
     });
   }
-  for (const auto& [id, actor] : actors) {
+}
+
+OpenSavepoints::Undone OpenSavepoints::undone() const {
+  Undone all;
+  for (const auto& [id, actor] : actors_) {
+    if (actor.is_final) continue;
     ActorRows rows = actor.AsRows();
     actor.savepoint->PutRowsBack(rows);
-    auto& undone = undone_[actor.shard];
+    auto& undone = all[actor.shard];
     undone[id] = actor.savepoint->state;
     for (const uint64_t row : actor.savepoint->changed)
       undone[RowId{id, row}.Encode()] = rows.Read(row);
   }
+  return all;
+}
+
+// ---- SettledBackup
+
+SettledBackup::SettledBackup(StoredBackup backup, const SavepointJudges& judges)
+    : backup_(std::move(backup)) {
+  OpenSavepoints savepoints;
+  savepoints.Apply(backup_, judges);
+  undone_ = savepoints.undone();
 }
 
 void SettledBackup::Read(ShardId shard,
