@@ -9,11 +9,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "troupe/actors/rows.h"
 
@@ -63,5 +65,18 @@ class StoredMaps {
   std::map<uint64_t, size_t> cold_leaves_;  // The index of the map that expects each.
   bool has_bad_head_ = false;
 };
+
+// Returns true if the row is a page of its actor's maps.
+bool IsPageOfMaps(uint64_t row_id);
+
+// Finds the entries in which the maps of one actor differ between two moments. It reads only the
+// `changed` rows, the pages above them, and pages that have gone from one map to another.
+//
+// `take` gets an entry as it was and as it is, of which one may be null. Erased entries come first.
+// Entries that a damaged tree does not lead to count as absent.
+using ReadStoredRow = absl::FunctionRef<Row(uint64_t row_id)>;
+using TakeChangedEntry = absl::FunctionRef<void(const StoredMapEntry*, const StoredMapEntry*)>;
+void CompareStoredMaps(ReadStoredRow before, ReadStoredRow after, const std::set<uint64_t>& changed,
+                       TakeChangedEntry take);
 
 }  // namespace troupe
