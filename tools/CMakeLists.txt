@@ -2,7 +2,7 @@
 # tests use them, too.
 function(troupe_commands_library name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc ${ARGN})
-  list(FILTER sources EXCLUDE REGEX "/troupe\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/troupe\\.cc$|/sql/command/postgres/")
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PRIVATE troupe_flags)
   target_include_directories(${name} PUBLIC ${folder})
@@ -29,6 +29,21 @@ foreach(module ${modules})
   endif()
 endforeach()
 
+set(programs troupe)
+if(TARGET troupe_sql_commands)
+  target_link_libraries(troupe_sql_commands PUBLIC troupe_archive_commands)
+  # A program of its own, because Debian's libpq cannot be linked statically.
+  pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
+  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/modules/sql/command/postgres/*.cc)
+  troupe_program(troupe-postgres SOURCES ${sources} DEPENDS troupe_sql_commands PkgConfig::PQ)
+  target_compile_options(troupe-postgres PRIVATE "$<$<CONFIG:Release>:-O1;${TROUPE_IMPLIED_OPTIONS}>")
+  if(TARGET troupe_transactions_commands)
+    target_link_libraries(troupe-postgres PRIVATE troupe_transactions_commands)
+    target_compile_definitions(troupe-postgres PRIVATE TROUPE_HAS_TRANSACTIONS)
+  endif()
+  list(APPEND programs troupe-postgres)
+endif()
+
 # The command as one file, in build/static. Only containers and releases build it. It sends no request
 # to a web service, so it does without libcurl.
 get_target_property(libraries troupe LINK_LIBRARIES)
@@ -40,7 +55,7 @@ set_target_properties(troupe-static PROPERTIES
 if(NOT TROUPE_INSTALL)
   return()
 endif()
-install(TARGETS troupe RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT troupe)
+install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT troupe)
 # The script that `troupe new` runs, and the project that it copies.
 install(PROGRAMS new.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)
 install(DIRECTORY new DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)

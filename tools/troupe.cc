@@ -59,7 +59,7 @@ constexpr OptionalCommand kOptionalCommands[] = {
     {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
     {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
     {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"},
-    {"archive", "archive"},     {"history", "archive"}};
+    {"changes", "sql"},         {"archive", "archive"},      {"history", "archive"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -83,6 +83,7 @@ constexpr const char* kCommands = R"(
 {actors workflows}
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
 {sql}
+{changes}
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
 {archive}

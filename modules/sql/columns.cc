@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/json/json_document.h"
@@ -36,6 +37,7 @@ SqlColumn::Kind KindOfScalar(const MapScalar& example) {
   using enum SqlColumn::Kind;
   if (std::holds_alternative<double>(example)) return kReal;
   if (std::holds_alternative<absl::Time>(example)) return kTime;
+  if (std::holds_alternative<uint64_t>(example)) return kUnsigned;
   return std::holds_alternative<std::string>(example) ? kText : kInteger;
 }
 
@@ -65,6 +67,7 @@ SqlColumn::Kind SqlColumn::KindOf(capnp::Type type) {
   }
   if (type.isVoid()) return Kind::kMark;
   if (type.isBool()) return Kind::kBoolean;
+  if (type.isUInt64()) return Kind::kUnsigned;
   if (type.isFloat32() || type.isFloat64()) return Kind::kReal;
   if (type.isList() || type.isStruct()) return Kind::kJson;
   const bool is_text =
@@ -78,6 +81,7 @@ std::string_view SqlColumn::declared_type() const {
     case Kind::kBoolean:
       return kBooleanColumn;
     case Kind::kInteger:
+    case Kind::kUnsigned:
       return "INTEGER";
     case Kind::kReal:
     case Kind::kDuration:
@@ -92,12 +96,17 @@ std::string_view SqlColumn::declared_type() const {
   }
 }
 
+std::string SqlColumn::Declaration() const {
+  const std::string type(declared_type());
+  return kind == Kind::kTime ? absl::StrCat(type, " collate ", kTimeCollation) : type;
+}
+
 SqlValue SqlColumn::FromJson(std::string_view json) const {
   if (json == "null") return kind == Kind::kMark ? SqlValue(int64_t{1}) : SqlValue();
   if (json == "true" || json == "false") return int64_t{json == "true"};
   if (json.starts_with('{') || json.starts_with('[')) return std::string(json);
   std::string text = json.starts_with('"') ? UnquotedForSql(json) : std::string(json);
-  if (kind == Kind::kInteger) {
+  if (kind == Kind::kInteger || kind == Kind::kUnsigned) {
     if (const auto number = WholeTextAs<int64_t>(text)) return *number;
     if (const auto number = WholeTextAs<uint64_t>(text)) return SqlValueOf(MapScalar(*number));
   } else if (kind == Kind::kReal || kind == Kind::kDuration) {
@@ -111,6 +120,11 @@ SqlValue SqlColumn::FromJson(std::string_view json) const {
 
 std::string SqlTextOf(std::string_view bytes) {
   return IsUtf8(bytes) && bytes.find('\0') == bytes.npos ? std::string(bytes) : ShownKey(bytes);
+}
+
+std::string SqlKeyOf(std::string_view bytes) {
+  const bool has_escape = bytes.find('\\') != bytes.npos && ParseShownKey(bytes) != bytes;
+  return has_escape ? ShownKey(bytes) : SqlTextOf(bytes);
 }
 
 SqlValue SqlValueOf(const MapScalar& scalar) {
@@ -131,10 +145,14 @@ SqlValue SqlValueOf(const MapScalar& scalar) {
 }
 
 SqlValue SqlValueOf(const std::vector<MapScalar>& key) {
-  if (key.size() == 1) return SqlValueOf(key.front());
+  const auto value_of = [](const MapScalar& part) {
+    const auto* const text = std::get_if<std::string>(&part);
+    return text != nullptr ? SqlValue(SqlKeyOf(*text)) : SqlValueOf(part);
+  };
+  if (key.size() == 1) return value_of(key.front());
   std::vector<Json> parts;
   for (const MapScalar& part : key) {  // No key has a fraction.
-    const SqlValue value = SqlValueOf(part);
+    const SqlValue value = value_of(part);
     const auto* const number = std::get_if<int64_t>(&value);
     parts.push_back(number != nullptr ? Json(*number) : Json(std::get<std::string>(value)));
   }

@@ -26,6 +26,7 @@ struct SqlColumn {
     kMark,  // A Void. It is true if it is the member of a union that is set.
     kBoolean,
     kInteger,
+    kUnsigned,  // Of 64 bits.
     kReal,
     kText,
     kTime,
@@ -38,6 +39,7 @@ struct SqlColumn {
   static Kind KindOfValues(std::string_view code);
 
   std::string_view declared_type() const;
+  std::string Declaration() const;  // The type, as `create table` needs it.
   // `json` is the value of the column's field, as json_message.h writes it.
   SqlValue FromJson(std::string_view json) const;
 
@@ -47,6 +49,8 @@ struct SqlColumn {
 
 // Bytes that SQL cannot have as a text are escaped, as in the keys that `troupe call` takes.
 std::string SqlTextOf(std::string_view bytes);
+// Also escapes what only looks like an escape, so that no two keys get the same text.
+std::string SqlKeyOf(std::string_view bytes);
 SqlValue SqlValueOf(const MapScalar& scalar);
 SqlValue SqlValueOf(const std::vector<MapScalar>& key);  // A JSON array, if it has several parts.
 

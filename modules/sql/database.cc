@@ -15,8 +15,12 @@ namespace troupe {
 namespace {
 
 constexpr int kSqlCacheKib = 64 << 10;  // Sorting takes as much again, and then uses files.
+constexpr int kSqlBusyMs = 2000;        // For another program that writes to the same file.
 
 [[noreturn]] void ThrowSqlError(sqlite3* connection) {
+  const char* const path = sqlite3_db_filename(connection, "main");
+  if (path != nullptr && *path != '\0')
+    Throw(Failed(absl::StrCat(path, ": ", sqlite3_errmsg(connection))));
   const bool is_full = sqlite3_errcode(connection) == SQLITE_FULL;
   Throw(Failed(absl::StrCat(sqlite3_errmsg(connection),
                             is_full ? ": name a directory with more room in TMPDIR" : "")));
@@ -105,13 +109,18 @@ bool SqlStatement::Next() {
   return result == SQLITE_ROW;
 }
 
-void SqlStatement::Run(std::span<const SqlValue> parameters) {
+std::vector<SqlRow> SqlStatement::Run(std::span<const SqlValue> parameters) {
   KJ_DEFER(sqlite3_reset(prepared_.get()));
   for (int index = 1; const SqlValue& value : parameters) {
     if (std::visit(SqlBinder{prepared_.get(), index++}, value) != SQLITE_OK)
       ThrowSqlError(sqlite3_db_handle(prepared_.get()));
   }
-  Next();
+  std::vector<SqlRow> rows;
+  while (Next()) {
+    SqlRow& row = rows.emplace_back(static_cast<size_t>(columns()));
+    for (int column = 0; SqlValue & value : row) value = ValueOf(column++);
+  }
+  return rows;
 }
 
 std::string_view SqlStatement::text() const { return sqlite3_sql(prepared_.get()); }
@@ -138,10 +147,11 @@ SqlValue SqlStatement::ValueOf(int column) const {
 
 // ---- SqlDatabase
 
-SqlDatabase::SqlDatabase() : connection_(nullptr, sqlite3_close_v2) {
+SqlDatabase::SqlDatabase(const std::string& path) : connection_(nullptr, sqlite3_close_v2) {
   sqlite3* opened = nullptr;
-  const int result = sqlite3_open_v2(
-      "", &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
+  const int result =
+      sqlite3_open_v2(path.c_str(), &opened,
+                      SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
   connection_.reset(opened);
   if (result != SQLITE_OK) ThrowSqlError(opened);
   // Otherwise a misspelt column in double quotes would be taken for a text.
@@ -149,6 +159,11 @@ SqlDatabase::SqlDatabase() : connection_(nullptr, sqlite3_close_v2) {
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr);
   sqlite3_create_collation(opened, kTimeCollation, SQLITE_UTF8, nullptr, CompareSqlTimes);
   Run(absl::StrCat("pragma cache_size = -", kSqlCacheKib));
+  if (path.empty()) return;
+  sqlite3_busy_timeout(opened, kSqlBusyMs);
+  Run("pragma journal_mode = wal");
+  Run("pragma synchronous = normal");  // A loss of power may undo the last transactions, but whole.
+  Run(absl::StrCat("pragma journal_size_limit = ", kSqlCacheKib << 10));
 }
 
 std::optional<SqlStatement> SqlDatabase::Prepare(std::string_view& sql) {
@@ -179,12 +194,18 @@ std::optional<SqlStatement> SqlDatabase::PrepareForUser(std::string_view& sql,
   }
 }
 
-void SqlDatabase::Run(std::string_view sql, std::span<const SqlValue> parameters) {
-  if (auto statement = Prepare(sql)) statement->Run(parameters);
+SqlStatement SqlDatabase::Statement(std::string_view sql) {
+  std::optional<SqlStatement> statement = Prepare(sql);
+  if (!statement) Throw(Failed("expected a statement"));
+  return *std::move(statement);
+}
+
+std::vector<SqlRow> SqlDatabase::Run(std::string_view sql, std::span<const SqlValue> parameters) {
+  return Statement(sql).Run(parameters);
 }
 
 void SqlDatabase::Transact(const std::function<void()>& changes) {
-  Run("begin");
+  Run("begin immediate");
   KJ_ON_SCOPE_FAILURE(sqlite3_exec(connection_.get(), "rollback", nullptr, nullptr, nullptr));
   changes();
   Run("commit");

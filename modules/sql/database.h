@@ -1,4 +1,4 @@
-// SqlDatabase, SqlStatement: a temporary database of SQLite, and a prepared statement.
+// SqlDatabase, SqlStatement: a database of SQLite, and a prepared statement.
 //
 // For one thread. Errors: FAILED, with SQLite's words.
 #pragma once
@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "absl/time/time.h"
 
@@ -20,6 +21,7 @@ struct sqlite3_stmt;
 namespace troupe {
 
 using SqlValue = std::variant<std::monostate, int64_t, double, std::string>;  // The first is NULL.
+using SqlRow = std::vector<SqlValue>;
 
 // The collation of the columns with times. Here it also takes '2030-01-31T12:00:00Z' for the time
 // that it is. It replaces one that is built into SQLite, so other programs can use the same tables.
@@ -38,8 +40,9 @@ class SqlStatement {
   explicit SqlStatement(sqlite3_stmt* prepared);  // Owns it.
 
   bool Next();  // Goes to the next row of the result. Returns false at the end.
-  // Runs a statement without a result, with a value for each of its parameters. May be repeated.
-  void Run(std::span<const SqlValue> parameters);
+  // Runs the statement with a value for each of its parameters, and returns its few rows. May be
+  // repeated.
+  std::vector<SqlRow> Run(std::span<const SqlValue> parameters);
 
   std::string_view text() const;
   int columns() const;
@@ -54,7 +57,9 @@ class SqlStatement {
 class SqlDatabase {
  public:
   // What exceeds its cache goes into a file without a name, in TMPDIR or /var/tmp.
-  SqlDatabase();
+  SqlDatabase() : SqlDatabase("") {}
+  // Opens a file, which other programs may read meanwhile.
+  explicit SqlDatabase(const std::string& path);
 
   // Removes the first statement from `sql`. Returns nothing if only blanks and comments are left.
   std::optional<SqlStatement> Prepare(std::string_view& sql);
@@ -62,7 +67,9 @@ class SqlDatabase {
   // true, or that begins or ends a transaction.
   using IsReadOnly = std::function<bool(std::string_view table)>;
   std::optional<SqlStatement> PrepareForUser(std::string_view& sql, const IsReadOnly& is_read_only);
-  void Run(std::string_view sql, std::span<const SqlValue> parameters = {});  // One statement.
+  // These two take exactly one statement.
+  SqlStatement Statement(std::string_view sql);
+  std::vector<SqlRow> Run(std::string_view sql, std::span<const SqlValue> parameters = {});
   // If `changes` throws, nothing has changed.
   void Transact(const std::function<void()>& changes);
   void Interrupt();  // Makes the running statement fail. May be called by a signal handler.

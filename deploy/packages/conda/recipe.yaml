@@ -21,7 +21,7 @@ build:
 requirements:
   build: [ "${{ compiler('cxx') }}", "${{ compiler('c') }}", "${{ stdlib('c') }}", cmake, ninja, pkg-config ]
   host: [ capnproto, libuv, libabseil, openssl, zlib, libcurl, rocksdb, gtest, gmock, tomlplusplus, libboost-headers, xxhash,
-          libsqlite, libedit ]
+          libsqlite, libedit, libpq ]
   # troupe's libraries are static, so a user's program links the libraries above, too. conda-forge's
   # packages add themselves to `run`, with the versions that fit. xxHash is used only as a header.
   ignore_run_exports:

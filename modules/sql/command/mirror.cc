@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "table_filler.h"
 #include "troupe/ops/backup/backup_file.h"
@@ -19,15 +19,6 @@
 
 namespace troupe {
 namespace {
-
-constexpr const char* kPointTable = "troupe_point";
-
-// A name that needs no quotes, unless it is a word of SQL.
-std::string PlainSqlName(std::string name) {
-  std::ranges::replace_if(
-      name, [](char letter) { return !absl::ascii_isalnum(static_cast<uint8_t>(letter)); }, '_');
-  return name;
-}
 
 // SQLite takes a name only as it is spelt, whatever the case of its letters. So this misses no
 // table that a statement uses. A view has had its tables filled when it was created.
@@ -45,62 +36,14 @@ bool MayName(std::string_view sql, const std::string& table) {
 
 }  // namespace
 
-std::string LackOfSchemas(const std::vector<HostedType>& types, const TypeSchemas& schemas) {
-  const bool is_on_disk = std::ranges::any_of(types, &HostedType::durable);
-  std::vector<std::string> names;
-  for (const HostedType& type : types) {
-    const auto is_its = [&type](const auto& schema) { return schema->id() == type.id; };
-    if (!type.retired && type.durable == is_on_disk && std::ranges::none_of(schemas, is_its))
-      names.push_back(type.name);
-  }
-  if (names.empty()) return "";
-  return absl::StrCat("it has no schema, and so no table, for ", absl::StrJoin(names, ", "));
-}
-
-std::string JoinLacks(const std::string& one, const std::string& other) {
-  return absl::StrCat(one, one.empty() || other.empty() ? "" : "; ", other);
-}
-
-Mirror::Mirror(MirrorSource source) : source_(std::move(source)) {
-  if (!source_.lacks.empty()) source_.on_warning("the copy is incomplete: " + source_.lacks);
-  SqlNames names;
-  database_.Run(absl::StrCat("create table ", names.Take(kPointTable), " (time TEXT collate ",
-                             kTimeCollation, ", lacks TEXT)"));
-  database_.Run(absl::StrCat("create table ", names.Take(TableFiller::kErrorsTable),
-                             " (name TEXT, key TEXT, error TEXT)"));
-  for (const auto& type : source_.schemas) {
-    if (type->state()) AddTable(names, *type, nullptr);
-  }
-  for (const auto& type : source_.schemas) {
-    for (const TypeSchema::StoredMap& map : type->maps()) AddTable(names, *type, &map);
-  }
-}
-
-void Mirror::AddTable(SqlNames& names, const TypeSchema& type, const TypeSchema::StoredMap* map) {
-  using enum SqlColumn::Kind;
-  MirrorTable table{names.Take(map ? PlainSqlName(type.name() + "_" + map->name) : type.name()),
-                    &type, map};
-  SqlNames column_names;
-  const auto add = [&](const char* name, SqlColumn::Kind kind) {
-    table.columns.push_back({column_names.Take(name), kind});
-  };
-  add("key", kText);
-  if (map != nullptr) add("entry", SqlColumn::KindOfKeys(map->code));
-  table.first_field = table.columns.size();
-  if (const auto& fields = map == nullptr ? type.state() : map->values) {
-    for (const auto field : fields->getFields())
-      add(field.getProto().getName().cStr(), SqlColumn::KindOf(field.getType()));
-  } else if (map != nullptr) {
-    add("value", SqlColumn::KindOfValues(map->code));
-  }
-  if (map == nullptr && type.state_version() != 0) add("state_version", kInteger);
-  const auto declare = [](std::string* out, const SqlColumn& column) {
-    absl::StrAppend(out, QuotedSqlName(column.name), " ", std::string(column.declared_type()));
-    if (column.kind == kTime) absl::StrAppend(out, " collate ", kTimeCollation);
-  };
-  database_.Run(absl::StrCat("create table ", QuotedSqlName(table.name), " (",
-                             absl::StrJoin(table.columns, ", ", declare), ")"));
-  tables_.push_back(std::move(table));
+Mirror::Mirror(MirrorSource source)
+    : source_(std::move(source)), tables_(source_.types.LayOutTables()) {
+  if (!source_.types.lacks.empty())
+    source_.on_warning("the copy is incomplete: " + source_.types.lacks);
+  database_.Run(absl::StrCat("create table ", kPointTable, " (time TEXT collate ", kTimeCollation,
+                             ", lacks TEXT)"));
+  database_.Run(MirrorTable::Errors().CreateSql());
+  for (const MirrorTable& table : tables_) database_.Run(table.CreateSql());
 }
 
 const MirrorTable* Mirror::FindTable(std::string_view name) const {
@@ -153,9 +96,9 @@ std::optional<SqlStatement> Mirror::Prepare(std::string_view& sql) {
   std::string_view again = sql;
   std::optional<SqlStatement> statement = Parse(sql);
   if (!statement) return statement;
-  const bool needs_all = MayName(statement->text(), TableFiller::kErrorsTable);
-  std::vector<MirrorTable*> needed;
-  for (MirrorTable& table : tables_) {
+  const bool needs_all = MayName(statement->text(), MirrorTable::Errors().name);
+  std::vector<const MirrorTable*> needed;
+  for (const MirrorTable& table : tables_) {
     if (needs_all || MayName(statement->text(), table.name)) needed.push_back(&table);
   }
   if (!copy_ && (!needed.empty() || MayName(statement->text(), kPointTable))) {
@@ -169,40 +112,43 @@ std::optional<SqlStatement> Mirror::Prepare(std::string_view& sql) {
 const BackupInfo& Mirror::info() {
   if (copy_) return copy_->backup.info();
   const MirrorSource::Copy& copy = copy_.emplace(source_.copy());
-  for (MirrorTable& table : tables_) {
+  for (const MirrorTable& table : tables_) {
     if (!copy.left_out.contains(table.type->id())) continue;
     database_.Run("drop table " + QuotedSqlName(table.name));  // It would seem empty.
-    table.is_filled = true;
+    filled_.insert(&table);
   }
   const BackupInfo& info = copy.backup.info();
-  const std::string lacks = JoinLacks(info.lacks, source_.lacks);
+  const std::string lacks =
+      absl::StrCat(info.lacks, info.lacks.empty() || source_.types.lacks.empty() ? "" : "; ",
+                   source_.types.lacks);
   const SqlValue point[] = {SqlTextOf(info.made_at), lacks.empty() ? SqlValue() : lacks};
   database_.Run(absl::StrCat("insert into ", kPointTable, " values (?, ?)"), point);
   if (!info.lacks.empty()) source_.on_warning("the copy is incomplete: " + info.lacks);
   return info;
 }
 
-void Mirror::Fill(std::vector<MirrorTable*> tables) {
-  std::erase_if(tables, [](const MirrorTable* table) { return table->is_filled; });
+void Mirror::Fill(std::vector<const MirrorTable*> tables) {
+  std::erase_if(tables, [this](const MirrorTable* table) { return filled_.contains(table); });
   if (tables.empty()) return;
   std::vector<std::string> warnings;
   database_.Transact([&] {
     const auto& shards = info().lineages;
-    TableFiller filler(database_, tables, info());
+    std::map<const MirrorTable*, SqlStatement> inserts;
+    TableFiller filler(tables, info().types, [&](const MirrorTable& table, const SqlRow& row) {
+      if (!inserts.contains(&table))
+        inserts.emplace(&table, database_.Statement(table.InsertSql()));
+      inserts.at(&table).Run(row);
+    });
     for (size_t done = 0; const auto& [shard, lineage] : shards) {
       source_.on_progress(done++, shards.size(), filler.rows());
       copy_->backup.Read(shard, [&filler](const ActorUpdate& image) { filler.Take(image); });
     }
     warnings = filler.Finish();
     // An index is built faster from a full table than row by row.
-    for (const MirrorTable* table : tables) {
-      database_.Run(absl::StrCat("create index ", QuotedSqlName("key of " + table->name), " on ",
-                                 QuotedSqlName(table->name),
-                                 table->map == nullptr ? " (key)" : " (key, entry)"));
-    }
+    for (const MirrorTable* table : tables) database_.Run(table->IndexSql());
     source_.on_progress(shards.size(), shards.size(), filler.rows());
   });
-  for (MirrorTable* table : tables) table->is_filled = true;
+  filled_.insert(tables.begin(), tables.end());
   for (const std::string& warning : warnings) source_.on_warning(warning);
 }
 
@@ -211,9 +157,9 @@ void Mirror::SaveAs(const std::string& path) {
   if (std::filesystem::exists(path))
     Throw(Failed(absl::StrCat(path, " exists: delete it, or name another file")));
   info();
-  std::vector<MirrorTable*> needed;
+  std::vector<const MirrorTable*> needed;
   needed.reserve(tables_.size());
-  for (MirrorTable& table : tables_) needed.push_back(&table);
+  for (const MirrorTable& table : tables_) needed.push_back(&table);
   Fill(std::move(needed));
   ::unlink(unfinished.c_str());
   const kj::AutoCloseFd file(

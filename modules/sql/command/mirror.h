@@ -8,37 +8,17 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "troupe/http/json/type_schema.h"
+#include "mirror_table.h"
 #include "troupe/ops/backup/settled_backup.h"
-#include "troupe/sql/columns.h"
 #include "troupe/sql/database.h"
 
 namespace troupe {
-
-using TypeSchemas = std::vector<std::shared_ptr<const TypeSchema>>;
-
-// Returns a text like BackupInfo::lacks that names the types without a schema. Retired types do not
-// count, and neither do memory-only ones beside durable ones, which copies usually leave out.
-std::string LackOfSchemas(const std::vector<HostedType>& types, const TypeSchemas& schemas);
-std::string JoinLacks(const std::string& one, const std::string& other);
-
-// The table of an actor type, or of one of its maps.
-struct MirrorTable {
-  std::string name;
-  const TypeSchema* type = nullptr;
-  const TypeSchema::StoredMap* map = nullptr;
-  std::vector<SqlColumn> columns = {};
-  size_t first_field = 0;  // The index of the first column that has a part of the state or value.
-  bool is_filled = false;
-};
 
 struct MirrorSource {
   struct Copy {
@@ -46,9 +26,8 @@ struct MirrorSource {
     std::set<uint64_t> left_out = {};  // Types whose actors it lacks, though they may have some.
   };
 
-  TypeSchemas schemas;
+  MirrorSchemas types;
   std::function<Copy()> copy;  // Called when a table is first filled.
-  std::string lacks = {};      // Of LackOfSchemas().
   // Says how many shards have been read, and how many rows they had.
   std::function<void(size_t shards, size_t all, uint64_t rows)> on_progress = [](auto...) {};
   // Gets what makes results incomplete or misleading.
@@ -70,15 +49,15 @@ class Mirror {
   const std::vector<MirrorTable>& tables() const { return tables_; }
 
  private:
-  void AddTable(SqlNames& names, const TypeSchema& type, const TypeSchema::StoredMap* map);
   const MirrorTable* FindTable(std::string_view name) const;
   std::string AdviceOn(const std::string& error) const;
   std::optional<SqlStatement> Parse(std::string_view& sql);
-  void Fill(std::vector<MirrorTable*> tables);  // Those that are not filled yet.
+  void Fill(std::vector<const MirrorTable*> tables);  // Those that are not filled yet.
 
   const MirrorSource source_;
   SqlDatabase database_;
-  std::vector<MirrorTable> tables_;
+  const std::vector<MirrorTable> tables_;
+  std::set<const MirrorTable*> filled_;  // Also those that are left out.
   std::optional<MirrorSource::Copy> copy_;
 };
 

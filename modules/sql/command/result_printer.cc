@@ -27,19 +27,6 @@ constexpr size_t kMeasuredBytesMax = 1 << 20;
 constexpr size_t kPaddedWidthMax = 80;  // A longer text shifts only the rest of its own row.
 constexpr int64_t kExactInJavaScript = int64_t{1} << 53;
 
-// A number gets the fewest digits that read back exactly.
-std::string PlainTextOf(const SqlValue& value) {
-  if (const auto* text = std::get_if<std::string>(&value)) return *text;
-  if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
-  const auto* const real = std::get_if<double>(&value);
-  if (real == nullptr) return "";
-  if (std::isinf(*real)) return *real > 0 ? "Infinity" : "-Infinity";
-  std::array<char, 32> digits{};
-  const bool is_usual = *real == 0 || (std::abs(*real) >= 1e-6 && std::abs(*real) < 1e21);
-  const auto format = is_usual ? std::chars_format::fixed : std::chars_format::scientific;
-  return {digits.data(), std::to_chars(digits.begin(), digits.end(), *real, format).ptr};
-}
-
 void RequireWritten(const std::ostream& out) {
   if (out) return;
   if (errno == EPIPE) throw OutputClosed();
@@ -131,23 +118,6 @@ void PrintAsCsv(SqlStatement& statement, bool has_row, std::ostream& out) {
 
 // ---- JSON
 
-// Numbers are written as in all of troupe's JSON (json_message.h).
-std::string JsonOfValue(const SqlValue& value, std::string_view declared_type) {
-  if (std::holds_alternative<std::monostate>(value)) return "null";
-  std::string text = PlainTextOf(value);
-  if (const auto* number = std::get_if<int64_t>(&value)) {
-    if (declared_type == kBooleanColumn && (*number == 0 || *number == 1))
-      return *number == 1 ? "true" : "false";
-    if (*number >= -kExactInJavaScript && *number <= kExactInJavaScript) return text;
-  } else if (const auto* real = std::get_if<double>(&value)) {
-    if (std::isfinite(*real)) return text;
-  } else if (declared_type == kJsonColumn && (text.starts_with('{') || text.starts_with('['))) {
-    // A union of several selects has the declared types of the first.
-    if (JsonDocument(text).ok()) return text;
-  }
-  return QuotedJson(text);
-}
-
 void PrintAsJson(SqlStatement& statement, bool has_row, std::ostream& out) {
   std::vector<std::string> members;
   members.reserve(static_cast<size_t>(statement.columns()));
@@ -165,6 +135,34 @@ void PrintAsJson(SqlStatement& statement, bool has_row, std::ostream& out) {
 }
 
 }  // namespace
+
+std::string PlainTextOf(const SqlValue& value) {
+  if (const auto* text = std::get_if<std::string>(&value)) return *text;
+  if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
+  const auto* const real = std::get_if<double>(&value);
+  if (real == nullptr) return "";
+  if (std::isinf(*real)) return *real > 0 ? "Infinity" : "-Infinity";
+  std::array<char, 32> digits{};
+  const bool is_usual = *real == 0 || (std::abs(*real) >= 1e-6 && std::abs(*real) < 1e21);
+  const auto format = is_usual ? std::chars_format::fixed : std::chars_format::scientific;
+  return {digits.data(), std::to_chars(digits.begin(), digits.end(), *real, format).ptr};
+}
+
+std::string JsonOfValue(const SqlValue& value, std::string_view declared_type) {
+  if (std::holds_alternative<std::monostate>(value)) return "null";
+  std::string text = PlainTextOf(value);
+  if (const auto* number = std::get_if<int64_t>(&value)) {
+    if (declared_type == kBooleanColumn && (*number == 0 || *number == 1))
+      return *number == 1 ? "true" : "false";
+    if (*number >= -kExactInJavaScript && *number <= kExactInJavaScript) return text;
+  } else if (const auto* real = std::get_if<double>(&value)) {
+    if (std::isfinite(*real)) return text;
+  } else if (declared_type == kJsonColumn && (text.starts_with('{') || text.starts_with('['))) {
+    // A union of several selects has the declared types of the first.
+    if (JsonDocument(text).ok()) return text;
+  }
+  return QuotedJson(text);
+}
 
 void PrintResult(SqlStatement& statement, ResultFormat format, std::ostream& out) {
   const bool has_row = statement.Next();

@@ -1,9 +1,10 @@
 #include "table_filler.h"
 
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "result_printer.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/state/actor_books.h"
@@ -22,64 +23,86 @@ class ShownRefsOrigin final : public CallOrigin {
   }
 };
 
-SqlStatement InsertInto(SqlDatabase& database, const MirrorTable& table) {
-  const std::string text =
-      absl::StrCat("insert into ", QuotedSqlName(table.name), " values (",
-                   absl::StrJoin(std::vector<std::string>(table.columns.size(), "?"), ", "), ")");
-  std::string_view sql = text;
-  return database.Prepare(sql).value();  // NOLINT(bugprone-unchecked-optional-access): not empty.
+// The columns of the errors are their key, which a database limits.
+std::string ShortenedSqlText(std::string text) {
+  size_t size = 800;
+  if (text.size() <= size) return text;
+  while ((static_cast<uint8_t>(text[size]) & 0xc0) == 0x80) --size;  // Inside a character.
+  return text.substr(0, size) + "...";
+}
+
+bool FitsColumn(const SqlColumn& column, SqlColumn::Kind kind) {
+  return column.kind == SqlColumn::Kind::kAny || column.kind == kind;
 }
 
 }  // namespace
 
-TableFiller::TableFiller(SqlDatabase& database, const std::vector<MirrorTable*>& tables,
-                         const BackupInfo& info)
-    : database_(database), refs_(kj::refcounted<ShownRefsOrigin>()) {
-  names_.types = info.types;
+TableFiller::TableFiller(const std::vector<const MirrorTable*>& tables,
+                         const std::vector<HostedType>& types, TakeRow take, size_t key_bytes_max)
+    : take_(std::move(take)),
+      key_bytes_max_(key_bytes_max),
+      refs_(kj::refcounted<ShownRefsOrigin>()) {
+  names_.types = types;
   for (const MirrorTable* table : tables) {
-    Target target{*table, InsertInto(database, *table)};
-    if (table->map == nullptr) {
-      states_.emplace(table->type->id(), std::move(target));
-    } else {
-      maps_[table->type->id()].emplace(table->map->name, std::move(target));
+    if (table->map != nullptr) {
+      maps_[table->type->id()].emplace(table->map->name, Target{*table});
+    } else if (table->type != nullptr) {
+      states_.emplace(table->type->id(), Target{*table});
     }
   }
 }
 
-void TableFiller::Take(const ActorUpdate& image) {
-  if (const auto target = states_.find(image.actor.type); target != states_.end())
-    return TakeState(target->second, image);
-  if (image.actor.type != kRowType || !maps_.contains(OwnerOf(image.actor).type)) return;
-  auto row = RowId::Decode(ActorId(image.actor));
-  if (!row) return;
-  if (row->owner != owner_) {
-    EndMaps();
-    owner_ = std::move(row->owner);
-  }
-  stored_maps_.Add(row->id, image.state);
+bool TableFiller::ExistsWithoutState(const ActorUpdate& image) {
+  return BooksSummary::Of(image.books).agenda.labels != 0;
 }
 
-void TableFiller::TakeState(Target& target, const ActorUpdate& image) {
-  // As for `troupe actors ls`, an actor with workflows exists before it has saved any state.
-  if (image.state.empty() && BooksSummary::Of(image.books).agenda.labels == 0) return;
+bool TableFiller::Needs(ActorView id) const {
+  if (id.type != kRowType) return states_.contains(id.type);
+  if (!maps_.contains(OwnerOf(id).type)) return false;
+  const auto row = RowId::Decode(ActorId(id));
+  return row && IsPageOfMaps(row->id);
+}
+
+void TableFiller::Take(const ActorUpdate& image) {
+  if (!Needs(image.actor)) return;
+  if (auto row =
+          image.actor.type == kRowType ? RowId::Decode(ActorId(image.actor)) : std::nullopt) {
+    if (row->owner != owner_) {
+      EndMaps();
+      owner_ = std::move(row->owner);
+    }
+    stored_maps_.Add(row->id, image.state);
+  } else if (!image.state.empty() || ExistsWithoutState(image)) {
+    TakeState(image.actor, image.state);
+  }
+}
+
+void TableFiller::TakeState(ActorView actor, std::string_view state) {
+  Target& target = states_.at(actor.type);
   const TypeSchema& type = *target.table.type;
-  AddRow(target, image.actor.key, [&] {
-    const uint32_t stored = ReadFields(target, *type.state(), image.state);
-    const uint32_t version = image.state.empty() ? type.state_version() : stored;
+  AddRow(target, actor.key, [&] {
+    const uint32_t stored = ReadFields(target, *type.state(), state);
+    const uint32_t version = state.empty() ? type.state_version() : stored;
     if (type.state_version() != 0) target.row.back() = int64_t{version};
     target.other_versions += version != type.state_version();
   });
 }
 
-void TableFiller::TakeEntry(const StoredMapEntry& entry) {
-  MapTargets& targets = maps_.at(owner_.type);
+void TableFiller::TakeEntry(ActorView owner, const StoredMapEntry& entry) {
+  MapTargets& targets = maps_.at(owner.type);
   const auto found = targets.find(entry.map);
   if (found == targets.end()) return;
   Target& target = found->second;
-  AddRow(target, owner_.key, [&] {
+  const MirrorTable& table = target.table;
+  const bool is_as_declared = entry.code == table.map->code;
+  AddRow(target, owner.key, [&] {
+    if (!is_as_declared && !FitsColumn(table.columns[1], SqlColumn::KindOfKeys(entry.code)))
+      Throw(Failed("the entries were saved with another type of key than the map has now"));
     target.row[1] = SqlValueOf(entry.DecodeKey());
-    const auto& values = target.table.map->values;
-    if (entry.has_struct() != values.has_value())
+    const auto& values = table.map->values;
+    if (entry.has_struct() != values.has_value() ||
+        (!is_as_declared && !values &&
+         !FitsColumn(table.columns[2], SqlColumn::KindOfValues(entry.code))))
       Throw(Failed("the entry was saved with another type of value than the map has now"));
     if (values) return (void)ReadFields(target, *values, entry.value);
     target.row[2] = SqlValueOf(entry.DecodeValue());
@@ -89,7 +112,7 @@ void TableFiller::TakeEntry(const StoredMapEntry& entry) {
 void TableFiller::EndMaps() {
   for (const auto& [damaged, error] : stored_maps_.End()) {
     for (auto& [name, target] : maps_.at(owner_.type)) {
-      if (damaged.empty() || damaged == name) AddError(target, owner_.key, error);
+      if (damaged.empty() || damaged == name) AddError(target, owner_.key, {}, error);
     }
   }
 }
@@ -111,21 +134,31 @@ uint32_t TableFiller::ReadFields(Target& target, capnp::StructSchema schema,
 void TableFiller::AddRow(Target& target, std::string_view key, absl::FunctionRef<void()> read) {
   const MirrorTable& table = target.table;
   target.row.assign(table.columns.size(), {});
-  target.row[0] = SqlTextOf(key);
+  target.row[0] = SqlKeyOf(key);
+  const auto entry = [&] { return table.map == nullptr ? SqlValue() : target.row[1]; };
   try {
     read();
   } catch (const kj::Exception& error) {
     target.row.resize(table.first_field);
     target.row.resize(table.columns.size());
-    AddError(target, key, Words(error));
+    AddError(target, key, entry(), Words(error));
   }
-  target.insert.Run(target.row);
+  size_t key_bytes = 0;
+  for (const SqlValue& part : std::span(target.row).first(table.first_field)) {
+    if (std::holds_alternative<std::monostate>(part)) return;
+    if (const auto* text = std::get_if<std::string>(&part)) key_bytes += text->size();
+  }
+  if (key_bytes > key_bytes_max_)
+    return AddError(target, key, entry(), "the key is too long for this database");
+  take_(table, target.row);
   ++rows_;
 }
 
-void TableFiller::AddError(Target& target, std::string_view key, const std::string& error) {
-  const SqlValue row[] = {target.table.name, SqlTextOf(key), SqlTextOf(error)};
-  database_.Run(absl::StrCat("insert into ", kErrorsTable, " values (?, ?, ?)"), row);
+void TableFiller::AddError(Target& target, std::string_view key, const SqlValue& entry,
+                           const std::string& error) {
+  take_(MirrorTable::Errors(),
+        {target.table.name, ShortenedSqlText(SqlKeyOf(key)), ShortenedSqlText(PlainTextOf(entry)),
+         ShortenedSqlText(SqlTextOf(error))});
   ++target.errors;
 }
 
@@ -135,7 +168,8 @@ std::vector<std::string> TableFiller::Finish() {
   const auto judge = [&warnings](const Target& target) {
     if (target.errors > 0) {
       warnings.push_back(absl::StrCat(target.errors, " values of ", target.table.name,
-                                      " cannot be read; the table ", kErrorsTable, " says why"));
+                                      " cannot be read; the table ", MirrorTable::Errors().name,
+                                      " says why"));
     }
     if (target.other_versions == 0) return;
     warnings.push_back(absl::StrCat(target.other_versions, " actors of ", target.table.name,

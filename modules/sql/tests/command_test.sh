@@ -11,10 +11,11 @@ trap 'echo "failed in line $LINENO" >&2; tail -n 20 "$work"/*.log >&2' ERR
 until_true() { for _ in {1..600}; do "$@" && return; sleep 0.05; done; return 1; }
 add() { "$command" call "Leaderboard/$1" add "{\"player\": \"$2\", \"points\": $3}" >/dev/null; }
 prints() { "${@:2}" >"$work/printed.log" && diff "$work/printed.log" <(echo "$1"); }
-fails_with() { ! "${@:2}" 2>"$work/said.log" && grep -qF "$1" "$work/said.log"; }
+fails_with() { ! "${@:2}" 2>"$work/said.log" && grep -qF -e "$1" "$work/said.log"; }
 
 "$program" --name only --listen "$TROUPE_NODES" --data-dir "$work/data" >"$work/node.log" 2>&1 &
 node=$!
+pids=("$node")
 until_true grep -qs ' ready ' "$work/node.log"
 add north ann 5
 add north '=1+1' 2
@@ -25,8 +26,8 @@ prints $'"entry"\n"\'=1+1"\n"Zoë"\n"ann"' \
   "$command" sql --csv 'select entry from Leaderboard_scores order by 1'
 prints '{"n":2}' "$command" sql --json <<<'select count(*) n from Leaderboard'
 prints '{"n":2}' "$command" sql --json $'-- All boards.\nselect count(*) n from Leaderboard'
-prints '{"i":1}' bash -o pipefail -c '"$0" sql --json "$1" | head -n 1' "$command" \
-  'with c(i) as (select 1 union all select i from c) select i from c'
+"$command" sql --json 'with c(i) as (select 1 union all select i from c) select i from c' |
+  prints '{"i":1}' head -n 1
 fails_with '--at needs an archive' "$command" sql --at -1m 'select 1'
 "$command" backup - 2>/dev/null |
   prints '{"n":2}' "$command" sql --json --from - 'select count(*) n from Leaderboard'

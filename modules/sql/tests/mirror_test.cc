@@ -1,20 +1,24 @@
-// Tests of the tables that `troupe sql` makes from the cuts of a simulated cluster.
+// Tests of the tables that `troupe sql` makes from the cuts of a simulated cluster, and of
+// the ArchiveFollower that keeps them from an archive of such cuts.
 #include "mirror.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 
+#include <filesystem>
+#include <fstream>
 #include <sstream>
 
+#include "archive_follower.h"
 #include "cluster_fixture.h"
 #include "exported_actors.h"
 #include "module_commands.h"
+#include "point_writer.h"
 #include "seeds.h"
 #include "sql_session.h"
-#include "stall.troupe.h"
+#include "stall_actor.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/schemas/encode_schema.h"
-#include "troupe/state_map/disk_map.h"
-#include "troupe/transactions/transaction.h"
 
 namespace troupe::sql_test {
 namespace {
@@ -22,52 +26,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-constexpr uint64_t kStalls = 6;
-constexpr uint32_t kReceipts = 150;  // They fill several leaves.
-
-class StallActor final : public Stall::Actor {
-  using ReceiptKey = std::pair<absl::Time, uint32_t>;
-  static ReceiptKey KeyOf(uint32_t number) { return {absl::FromUnixSeconds(number), number}; }
-  static Receipt::Value ReceiptOf(int64_t cents) {
-    return {.cents = cents, .card = "4111-secret", .note = std::string(100, 'n')};
-  }
-
-  Task<void> Book(int64_t cents, std::string drawer, uint32_t number) override {
-    state_.cents += cents;
-    const int64_t in_drawer = drawers_.Get(drawer).value_or(0) + cents;
-    in_drawer == 0 ? (void)drawers_.Erase(drawer) : drawers_.Put(drawer, in_drawer);
-    auto reading = receipts_.Get(KeyOf(number));
-    const auto old = co_await reading;
-    const Receipt::Value receipt = ReceiptOf(cents + (old ? old->cents : 0));
-    auto writing = receipts_.Put(KeyOf(number), receipt);
-    co_await writing;
-  }
-  Task<void> Stock(uint32_t receipts) override {
-    const Receipt::Value receipt = ReceiptOf(0);
-    for (uint32_t number = 0; number < receipts; ++number) {
-      auto writing = receipts_.Put(KeyOf(number), receipt);
-      co_await writing;
-    }
-  }
-  Task<void> Decorate(Stall::Ref partner) override {
-    state_.key = std::string("=\"a\"\0b", 6);
-    state_.pin = "1234-secret";
-    state_.serial = UINT64_MAX;
-    state_.debt = INT64_MIN + 1;
-    state_.share = 0.1 + 0.2;
-    state_.open = true;
-    state_.since = absl::FromUnixMillis(86'400'500);
-    state_.pause = absl::Milliseconds(1500);
-    state_.last = {.cents = 5, .card = "4111-secret", .note = "tea"};
-    state_.partner = partner;
-    state_.order = {1, 2};
-    co_return;
-  }
-
-  StateMap<std::string, int64_t> drawers_{*this, "drawers"};
-  DiskMap<ReceiptKey, Receipt::Value> receipts_{*this, "old receipts"};
-};
 
 class MirrorTest : public ClusterFixture {
  protected:
@@ -82,18 +40,19 @@ class MirrorTest : public ClusterFixture {
   }
 
   Stall::Ref At(const std::string& key) { return client_->Get<Stall>(key); }
+  std::shared_ptr<const TypeSchema> Schema() {
+    return std::make_shared<TypeSchema>(EncodeTypeSchema(*registry_.Find(capnp::typeId<Stall>())));
+  }
   void Cut() {
     exported_.TakeFrom(*cluster_, *client_);
     backup_ = exported_.backup();
   }
   // Returns what `troupe sql` prints for the last cut, or its error.
   std::string Ask(std::string_view sql, ResultFormat format = ResultFormat::kCsv) {
-    MirrorSource source{
-        {std::make_shared<TypeSchema>(EncodeTypeSchema(*registry_.Find(capnp::typeId<Stall>())))},
-        [this] {
-          ++copies_;
-          return MirrorSource::Copy{{backup_, judges_}, left_out_};
-        }};
+    MirrorSource source{{{Schema()}}, [this] {
+                          ++copies_;
+                          return MirrorSource::Copy{{backup_, judges_}, left_out_};
+                        }};
     source.on_warning = [this](const std::string& warning) { warnings_.push_back(warning); };
     Mirror mirror(std::move(source));
     std::ostringstream out;
@@ -119,20 +78,10 @@ class MirrorTest : public ClusterFixture {
     };
   }
 
-  static Task<void> Move(Transaction& tx, uint64_t seed) {
-    Random random(seed);
-    const auto cents = static_cast<int64_t>(1 + random.Below(3));
-    for (const int64_t change : {-2 * cents, cents, cents}) {
-      const Stall::Ref stall = tx.Get<Stall>(std::to_string(random.Below(kStalls)));
-      auto booking = stall.Book(change, std::to_string(random.Below(4)),
-                                static_cast<uint32_t>(random.Below(2 * uint64_t{kReceipts})));
-      co_await booking;
-    }
-  }
   Task<void> KeepMoving(Client& client, Random random) {
     for (++movers_; !stops_;) {
       auto moving =
-          Transact(client, [seed = random.Next()](Transaction& tx) { return Move(tx, seed); });
+          Transact(client, [seed = random.Next()](Transaction& tx) { return MoveCents(tx, seed); });
       const auto outcome = co_await Settled(moving);
       moves_ += outcome.ok();
     }
@@ -157,7 +106,7 @@ TEST_P(MirrorTest, ShowsEachKindOfFieldExactlyAndNoSecret) {
             R"("serial":"18446744073709551615u","debt":"-9223372036854775807",)"
             R"("share":0.30000000000000004,"open":true,"since":"1970-01-02 00:00:00.500",)"
             R"("pause":1.5,"limit":null,"last":{"cents":5,"card":"<secret>","note":"tea"},)"
-            R"("partner":"Stall/other","order":[1,2]})"
+            R"("partner":"Stall/other","order":[1,2],"tags":["\u0000\u0009\\u0000"]})"
             "\n");
   EXPECT_EQ(Ask(R"(select debt - 1 d, key_, "limit", since > datetime(86400, 'unixepoch') late,
                           last ->> 'note' note from Stall)"),
@@ -189,12 +138,12 @@ TEST_P(MirrorTest, ExplainsAFaultyStatementBeforeItCopiesAnything) {
   EXPECT_THAT(Ask("update Stall set cents = 0"), HasSubstr("SQL changes no actor"));
   EXPECT_THAT(Ask("begin"), HasSubstr("each statement is a transaction of its own"));
   EXPECT_EQ(Ask("\xef\xbb\xbf-- All.\r\n.tables\r\n"),
-            "Stall\nStall_drawers\nStall_old_receipts\n");
+            "Stall\nStall_drawers\nStall_lower\nStall_old_receipts\nStall_upper\n");
   EXPECT_EQ(copies_, 0);
 }
 
 TEST_P(MirrorTest, NamesTheLineOfAFaultyStatement) {
-  EXPECT_THAT(Ask("select 1;\n\nselect 2; -- Next:\n/* a\nb */ select\n nothing;\nselect 3"),
+  EXPECT_THAT(Ask("select 1;\n\nselect 2; -- Next:\n/* a\nb */ select\n missing;\nselect 3"),
               ::testing::StartsWith("line 5: no such column"));
   EXPECT_THAT(Ask("select 1;\n.nothing\n"), ::testing::StartsWith("line 2: there is no command"));
 }
@@ -271,6 +220,211 @@ TEST_P(MirrorTest, NeverShowsHalfATransaction) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, MirrorTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 20))));
+
+class FollowerTest : public MirrorTest {
+ protected:
+  FollowerTest() {
+    KJ_REQUIRE(::mkdtemp(folder_.data()) != nullptr);
+    std::filesystem::create_directory(folder_ + "/archive");
+    store_ = ArchiveStore::At(folder_ + "/archive", "");
+    StartFollower();
+  }
+  ~FollowerTest() noexcept override { std::filesystem::remove_all(folder_); }
+
+  FollowOptions Following() {
+    return {.archive = store_->location(),
+            .on_note = [this](const std::string& note) { notes_.push_back(note); }};
+  }
+  void StartFollower() {
+    follower_.reset();
+    target_ = CopyIntoSqlite(folder_ + "/copy.db");
+    follower_.emplace(Following(), judges_, *target_);
+  }
+  // Adds a point to the archive, with the entries that differ from those of the last.
+  void AddPoint() {
+    Cut();
+    const BackupInfo& info = backup_.info;
+    NewPoint point{
+        {.at = absl::FromUnixSeconds(++points_), .cluster = info.cluster, .types = info.types},
+        {1, points_},
+        {}};
+    std::erase_if(point.cut.types, [](const HostedType& type) { return type.name != "Stall"; });
+    if (has_schema_) point.schemas.emplace_back(Schema()->encoded().bytes());
+    PendingChanges changes(folder_);
+    for (const auto& [shard, lineage] : info.lineages) {
+      point.cut.shards[shard] = {lineage};
+      changes.BeginScan(shard);
+      for (const auto next = backup_.open(shard); const auto page = next();)
+        changes.TakeScanned(shard, *page);
+    }
+    const auto last = files_.empty() ? nullptr : std::make_unique<ArchivePoint>(files_);
+    files_.push_back(WritePoint(*store_, {1, 1}, last.get(), point, changes));
+  }
+  // Replaces the files from `first` on by one, as the archiver does after some time.
+  void MergeFrom(ptrdiff_t first) {
+    const PointFiles old(files_.begin() + first, files_.end());
+    files_.erase(files_.begin() + first, files_.end());
+    files_.push_back(MergeFiles(*store_, {1, 1}, old));
+    for (const auto& file : old) store_->Delete({file->name().Path()});
+  }
+  // Returns the error, if any.
+  static std::string Follow(ArchiveFollower& follower) {
+    try {
+      while (follower.Advance()) {
+      }
+    } catch (const kj::Exception& error) {
+      return Words(error);
+    }
+    return "";
+  }
+  std::string Follow() { return follower_ ? Follow(*follower_) : "no follower"; }
+  // Lists the rows that only the followed or only the queried tables have.
+  std::string Differences() {
+    std::string sql = "attach '" + folder_ + "/copy.db' as copy;";
+    for (const std::string table : {"Stall", "Stall_drawers", "Stall_lower", "Stall_old_receipts",
+                                    "Stall_upper", "troupe_errors"}) {
+      absl::StrAppend(&sql, "select * from main.", table, " except select * from copy.", table,
+                      ";");
+      absl::StrAppend(&sql, "select * from copy.", table, " except select * from main.", table,
+                      ";");
+    }
+    return Ask(sql, ResultFormat::kJson);
+  }
+  // Returns what a run of `troupe changes --once` prints, which goes into `output`.
+  std::string Changes(const std::string& output = "") {
+    const std::string path = output.empty() ? folder_ + "/lines" : output;
+    const kj::AutoCloseFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600));
+    const auto lines = CopyIntoLines(file.get(), folder_ + "/state");
+    ArchiveFollower follower(Following(), judges_, *lines);
+    if (std::string error = Follow(follower); !error.empty()) return error;
+    return (std::ostringstream() << std::ifstream(path).rdbuf()).str();
+  }
+
+  std::string folder_ = ::testing::TempDir() + "follower-XXXXXX";
+  std::unique_ptr<ArchiveStore> store_;
+  PointFiles files_;
+  uint32_t points_ = 0;
+  bool has_schema_ = true;
+  std::unique_ptr<CopyTarget> target_;
+  std::optional<ArchiveFollower> follower_;
+  std::vector<std::string> notes_;
+};
+
+TEST_P(FollowerTest, KeepsTheTablesThatAQueryWouldHave) {
+  for (uint64_t i = 0; i < kStalls; ++i) cluster_->Await(At(std::to_string(i)).Stock(kReceipts));
+  Random random(GetParam());
+  auto movers = KJ_MAP(seed, kj::range(uint64_t{0}, uint64_t{4})) {
+    return KeepMoving(*client_, Random(GetParam() + seed)).AsPromise().eagerlyEvaluate(nullptr);
+  };
+  for (int cuts = 1; cuts <= 50; ++cuts) {
+    cluster_->Run(absl::Microseconds(random.Below(20'000)));
+    const auto items = static_cast<uint32_t>(100 * random.Below(4));
+    cluster_->Await(
+        At(random.Below(2) == 0 ? "\xff" : "\\xff").Shelve(random.Below(2) == 0, items));
+    AddPoint();
+    if (random.Below(5) == 0) continue;  // The next step has several files.
+    if (random.Below(8) == 0) StartFollower();
+    ASSERT_EQ(Follow(), "");
+    ASSERT_EQ(Differences(), "") << "cut " << cuts;
+  }
+  stops_ = true;
+  ASSERT_TRUE(cluster_->RunUntil([this] { return movers_ == 0; }, absl::Minutes(2)));
+  EXPECT_GT(moves_, 20);
+  EXPECT_THAT(notes_, IsEmpty());  // Only the first point was copied whole.
+}
+
+TEST_P(FollowerTest, NoticesPagesThatStayAsTheyAreButGoToAnotherMap) {
+  for (const bool up : {true, false, true}) {
+    cluster_->Await(At("a").Shelve(up, 100));
+    AddPoint();
+    ASSERT_EQ(Follow(), "");
+    EXPECT_EQ(Differences(), "");
+  }
+}
+
+TEST_P(FollowerTest, CopiesEverythingIfNoFileBuildsOnItsPoint) {
+  AddPoint();
+  for (const bool restarts : {false, true}) {
+    // The merged file lacks what has changed and changed back.
+    cluster_->Await(At("a").Book(5, "left", 0));
+    AddPoint();
+    ASSERT_EQ(Follow(), "");
+    cluster_->Await(At("a").Book(-5, "left", 0));
+    AddPoint();
+    MergeFrom(1);
+    if (restarts) StartFollower();
+    ASSERT_EQ(Follow(), "");
+    EXPECT_EQ(Differences(), "");
+  }
+  EXPECT_THAT(notes_, ElementsAre(HasSubstr("no file of the archive builds on"),
+                                  HasSubstr("lacks the last point")));
+}
+
+TEST_P(FollowerTest, WaitsForASchemaAndKeepsWhatUsersHaveAdded) {
+  has_schema_ = false;
+  AddPoint();
+  EXPECT_THAT(Follow(), HasSubstr("no schema, and so no table, for Stall"));
+  has_schema_ = true;
+  AddPoint();
+  ASSERT_EQ(Follow(), "");
+  SqlDatabase user(folder_ + "/copy.db");
+  user.Run("create unique index own on Stall (cents)");
+  for (const char* key : {"a", "b"}) cluster_->Await(At(key).Book(5, "left", 0));
+  AddPoint();
+  EXPECT_THAT(Follow(),
+              ::testing::ContainsRegex(R"(cannot write the row \([ab]\) of Stall: .*UNIQUE)"));
+  EXPECT_THAT(user.Run("select * from Stall_drawers"), IsEmpty());
+  cluster_->Await(At("a").Book(1, "left", 0));
+  for (const bool has_schema : {false, true}) {
+    has_schema_ = has_schema;
+    AddPoint();
+    EXPECT_EQ(Follow().empty(), has_schema);
+  }
+  EXPECT_EQ(Differences(), "");
+  EXPECT_EQ(user.Run("select 1 from sqlite_schema where name = 'own'").size(), 1);
+}
+
+TEST_P(FollowerTest, TwoFollowersOfOneFileDoNoHarm) {
+  const auto other_target = CopyIntoSqlite(folder_ + "/copy.db");
+  ArchiveFollower other(Following(), judges_, *other_target);
+  for (int step = 0; step < 8; ++step) {
+    cluster_->Await(At("a").Book(step % 2 == 0 ? 5 : -5, "left", 0));
+    AddPoint();
+    ASSERT_EQ(step % 3 == 0 ? Follow(other) : Follow(), "");
+    ASSERT_EQ(Differences(), "");
+  }
+  EXPECT_THAT(notes_, IsEmpty());
+}
+
+TEST_P(FollowerTest, PrintsOnlyWhatChangesAndRepeatsAnInterruptedStep) {
+  const auto book = [this](int64_t cents) {
+    cluster_->Await(At("a").Book(cents, "left", 0));
+    AddPoint();
+  };
+  book(5);
+  EXPECT_THAT(Changes(),
+              ::testing::StartsWith(R"({"reset":true,"tables":["Stall","Stall_drawers",)"));
+  cluster_->Await(At("a").Shelve(true, 0));
+  AddPoint();
+  EXPECT_EQ(Changes(), "{\"point\":\"1970-01-01T00:00:02.000Z\"}\n");
+  book(-5);
+  EXPECT_THAT(Changes("/dev/full"), HasSubstr("cannot write the changes"));
+  const std::string repeated = Changes();
+  EXPECT_THAT(repeated,
+              HasSubstr(R"({"table":"Stall_drawers","key":"a","entry":"left","deleted":true})"));
+  EXPECT_THAT(
+      repeated,
+      HasSubstr(R"({"table":"Stall","key":"a","row":{"cents":0,"key_":"","pin":"<secret>",)"));
+  EXPECT_EQ(std::ranges::count(repeated, '\n'), 4);
+  // A reader may have a part of a step that only a longer one, without that change, replaces.
+  book(5);
+  EXPECT_THAT(Changes("/dev/full"), HasSubstr("cannot write the changes"));
+  book(-5);
+  MergeFrom(3);
+  EXPECT_THAT(Changes(), ::testing::StartsWith(R"({"reset":true,)"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FollowerTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 20))));
 
 }  // namespace
 }  // namespace troupe::sql_test

@@ -11,6 +11,9 @@ interface Stall $Troupe.actor(state = "StallState") {
 
   stock @1 (receipts :UInt32) -> ();  # Adds so many receipts of 0 cents.
   decorate @2 (partner :Stall) -> ();
+
+  shelve @3 (up :Bool, items :UInt32) -> ();
+  # shelve() empties one of two maps, and puts so many items into the other.
 }
 
 struct StallState {
@@ -27,6 +30,7 @@ struct StallState {
   last @10 :Receipt;
   partner @11 :Stall;
   order @12 :List(UInt8);
+  tags @13 :List(Text);
 }
 
 struct Receipt {
