@@ -1,7 +1,7 @@
 # The Debian packages, which `./dev packages` writes with CPack. They have what `cmake --install`
 # installs, and the files in deploy/packages/debian.
 #
-#   troupe-tools    The command troupe, its manual page, and completion for bash and zsh
+#   troupe-tools    The command troupe, its manual page, its completion, and troupe-postgres
 #   libtroupe-dev   All other files that `cmake --install` installs
 #   troupe-node     The systemd units that run users' nodes, their backups and their archivers
 
@@ -13,11 +13,11 @@ add_custom_command(OUTPUT ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe
   COMMAND ${from}/describe.sh $<TARGET_FILE:troupe> ${made}
   DEPENDS troupe ${from}/describe.sh VERBATIM)
 add_custom_target(troupe_package_files ALL
-  DEPENDS ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe capnpc-troupe troupe troupe_testing
-          troupe_all troupe_storm troupe_mpi)
+  DEPENDS ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe capnpc-troupe troupe troupe-postgres
+          troupe_testing troupe_all troupe_storm troupe_mpi)
 
 # `cmake --install` without a component leaves these files out.
-install(TARGETS troupe DESTINATION bin COMPONENT tools EXCLUDE_FROM_ALL)
+install(TARGETS troupe troupe-postgres DESTINATION bin COMPONENT tools EXCLUDE_FROM_ALL)
 install(FILES ${made}/troupe.1 DESTINATION share/man/man1 COMPONENT tools EXCLUDE_FROM_ALL)
 install(FILES ${made}/troupe.bash DESTINATION share/bash-completion/completions RENAME troupe
   COMPONENT tools EXCLUDE_FROM_ALL)
@@ -65,7 +65,7 @@ set(CPACK_DEBIAN_TOOLS_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SUGGESTS rclone)  # For an archive in a bucket.
 set(CPACK_COMPONENT_TOOLS_DESCRIPTION "command that shows, calls and repairs clusters of actors
 ${about}
-This package has the command troupe.")
+This package has the commands troupe and troupe-postgres.")
 
 set(CPACK_DEBIAN_TROUPE_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_TROUPE_PACKAGE_SECTION libdevel)

@@ -3,8 +3,8 @@
 cmake_policy(VERSION 3.24)
 set(staged ${CPACK_TEMPORARY_DIRECTORY})
 
-# `cmake --install` puts the command troupe into the component `troupe`. Its package is troupe-tools.
-file(REMOVE ${staged}/troupe/usr/bin/troupe)
+# `cmake --install` puts the commands into the component `troupe`. Their package is troupe-tools.
+file(REMOVE ${staged}/troupe/usr/bin/troupe ${staged}/troupe/usr/bin/troupe-postgres)
 
 file(MAKE_DIRECTORY ${staged}/node/etc/troupe)  # For the settings of users' nodes.
 

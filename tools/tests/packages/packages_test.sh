@@ -24,9 +24,9 @@ needs() {
 }
 
 package troupe-tools
-has bin/troupe share/man/man1/troupe.1.gz share/bash-completion/completions/troupe \
+has bin/troupe{,-postgres} share/man/man1/troupe.1.gz share/bash-completion/completions/troupe \
   share/zsh/vendor-completions/_troupe share/doc/troupe-tools/copyright
-needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6 libsqlite3-0 libedit2
+needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6 libsqlite3-0 libedit2 libpq5
 
 package libtroupe-dev
 has bin/capnpc-troupe lib/libtroupe_{runtime,rpc,membership,actors,sim,testing}.a \
@@ -34,6 +34,7 @@ has bin/capnpc-troupe lib/libtroupe_{runtime,rpc,membership,actors,sim,testing}.
   include/troupe/actors/{main.h,troupe.capnp,troupe.capnp.h} share/troupe/new.sh \
   share/troupe/new/CMakeLists.txt bin/troupe-mpicc lib/troupe/mpi/{lib/libtroupe_mpi.so,include/mpi.h}
 lacks bin/troupe
+lacks bin/troupe-postgres
 needs troupe-tools 'g\+\+' cmake make pkgconf capnproto libcapnp-dev libuv1-dev librocksdb-dev \
   libabsl-dev libssl-dev libgmock-dev
 
