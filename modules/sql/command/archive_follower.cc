@@ -126,11 +126,17 @@ bool ArchiveFollower::Advance(Search search) {
   if (!knows_place_) place_ = target_.ReadPlace();
   knows_place_ = is_writing_ = false;
   try {
-    const bool has_moved = TakeSteps(search);
+    const bool has_moved = TakeStepsOrPassDamage(search);
     knows_place_ = true;
     return has_moved;
   } catch (const Overtaken&) {
     return true;
+  }
+}
+
+bool ArchiveFollower::TakeStepsOrPassDamage(Search search) {
+  try {
+    return TakeSteps(search);
   } catch (const kj::Exception& error) {
     const std::optional<absl::Time> at = reached();
     if (is_writing_ || !at || error.getType() == kj::Exception::Type::UNIMPLEMENTED) throw;
@@ -145,25 +151,34 @@ bool ArchiveFollower::Advance(Search search) {
 
 bool ArchiveFollower::TakeSteps(Search search) {
   const absl::Time newest = absl::InfiniteFuture();
-  if (place_.reached.empty()) return CopyWhole(options_.first, ""), true;
+  if (place_.reached.empty()) {
+    CopyWhole(options_.first, "");
+    return true;
+  }
   CatchUpWithTarget();
-  if (base_ == nullptr)
-    return CopyWhole(newest, "the archive lacks the last point of the copy, or --types differs"),
-           true;
+  if (base_ == nullptr) {
+    CopyWhole(newest, "the archive lacks the last point of the copy, or --types differs");
+    return true;
+  }
   using enum ArchiveReader::Steps;
   const bool one_by_one = target_.wants_each_point();
   const PointFiles files =
       reader_.StepsAfter(base_->point.at, base_->point.id, one_by_one ? kShortest : kLongest);
   if (!place_.interrupted.empty() &&
-      (files.empty() || PlaceOf(files.front()->manifest()) != place_.interrupted))
-    return CopyWhole(newest, "the step that was interrupted cannot be repeated"), true;
+      (files.empty() || PlaceOf(files.front()->manifest()) != place_.interrupted)) {
+    CopyWhole(newest, "the step that was interrupted cannot be repeated");
+    return true;
+  }
   if (files.empty()) {
     if (search == Search::kNextFiles) return false;
     const absl::Time at = base_->point.at;
-    if (reader_.ReadIndex().PointAt(newest, reader_.location()) <= at) return false;
+    const ArchiveIndex index = reader_.ReadIndex();
+    if (index.PointAt(newest, reader_.location()) <= at) return false;
+    const std::vector<absl::Time> points = index.WholePoints();
     // The next file may have come since the first listing.
     if (reader_.StepsAfter(at, base_->point.id).empty())
-      CopyWhole(newest, "no file of the archive builds on the last point of the copy");
+      CopyWhole(one_by_one ? *std::ranges::upper_bound(points, at) : newest,
+                "no file of the archive builds on the last point of the copy");
     return true;
   }
   for (auto next = files.begin(); next != files.end() && !follower_must_end;) {

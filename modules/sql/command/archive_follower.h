@@ -50,6 +50,7 @@ class ArchiveFollower {
   struct Overtaken {};  // Another program has moved the target.
 
   std::string PlaceOf(const PointManifest& point) const;
+  bool TakeStepsOrPassDamage(Search search);
   bool TakeSteps(Search search);
   void CatchUpWithTarget();
   std::unique_ptr<Base> BaseOf(const ArchivePoint& point) const;

@@ -269,7 +269,7 @@ def test_end():
     # From an earlier point on, there is a line for each point.
     points = re.findall(r'"point":"(.*?)"', (work / "changes.out").read_text())[-2:]
     again = run(TROUPE, "changes", archive, "--at", points[0], "--only-changes", "--once").stdout
-    assert again.startswith(f'{{"point":"{points[0]}"}}\n') and again.endswith(f'{{"point":"{points[1]}"}}\n')
+    assert again.startswith(f'{{"point":"{points[0]}"}}\n') and f'{{"point":"{points[1]}"}}\n' in again
 
 
 *nodes, database = free_addresses(4)

@@ -360,6 +360,19 @@ TEST_P(FollowerTest, CopiesEverythingIfNoFileBuildsOnItsPoint) {
                                   HasSubstr("lacks the last point")));
 }
 
+TEST_P(FollowerTest, StopsAtADamagedFileUntilANewBaseLeadsPastIt) {
+  AddPoint();
+  ASSERT_EQ(Follow(), "");
+  cluster_->Await(At("a").Book(5, "left", 0));
+  AddPoint();
+  std::filesystem::resize_file(files_.back()->path(), 100);
+  EXPECT_THAT(Follow(), HasSubstr("is damaged"));
+  files_.clear();
+  AddPoint();
+  ASSERT_EQ(Follow(), "");
+  EXPECT_EQ(Differences(), "");
+}
+
 TEST_P(FollowerTest, WaitsForASchemaAndKeepsWhatUsersHaveAdded) {
   has_schema_ = false;
   AddPoint();

@@ -44,7 +44,10 @@ int RunPostgres(int argc, char** argv) {
   std::vector<std::string> words;
   bool shows_version = false;
   Flags flags;
-  flags.Words("", [&words](const std::string& word) { return words.push_back(word), true; });
+  flags.Words("", [&words](const std::string& word) {
+    words.push_back(word);
+    return true;
+  });
   options.AddFlags(flags);
   flags.Switch("version", shows_version, "Prints the version, then exits.");
   if (const auto code = ReadCommandLine("troupe-postgres", kPostgresUsage + flags.Help(), flags,
