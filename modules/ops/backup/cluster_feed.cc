@@ -29,6 +29,9 @@ constexpr int kReadsInARowMax = 4;
 // Holds take one part of the time in so many, averaged over kHoldsAveraged (A6).
 constexpr int kTimePerHold = 200;
 constexpr absl::Duration kHoldsAveraged = absl::Minutes(1);
+// Half of what can be saved up is only for a cut that follows such a gap. Otherwise nothing would
+// be left on a busy cluster, and a single long hold would stop the points for many seconds.
+constexpr absl::Duration kGapForReserve = absl::Seconds(3);
 // A hold follows only a reading that all workers have answered within this time. Its limit is a few
 // times as long as that reading, so an archiver that dies or freezes delays calls only briefly.
 constexpr absl::Duration kPromptReading = absl::Milliseconds(400);
@@ -138,6 +141,7 @@ bool ClusterFeed::TakeShard(wire::FeedAnswer::Shard::Reader in) {
   // A former primary has not applied what its successor has shown, which is no reason for a scan.
   if (in.getStatus() == ABSENT || !places_.contains(shard) ||
       position.epoch < map_->shards[shard].epoch) {
+    if (places_.contains(shard)) absent_ = shard;
     Throw(Disconnected(absl::StrCat("shard ", shard, " is moving, or closed for a restore")));
   }
   FeedPlace& place = places_.at(shard);
@@ -197,7 +201,14 @@ Task<void> ClusterFeed::Read() {
   for (int reads = 0; reads < kReadsInARowMax && !last_read_ && Now() < scans_until; ++reads) {
     const absl::Time began = Now();
     auto reading = ReadWorkers();
-    co_await reading;
+    auto read = co_await Settled(reading);
+    if (!read.ok()) {
+      auto finding = FindNewerMap();
+      const bool has_found = co_await finding;
+      if (!has_found || reads + 1 == kReadsInARowMax || Now() >= scans_until) read.value();
+      ChooseShards();
+      continue;
+    }
     if (behind_.empty() && scans_.empty()) last_read_ = Now() - began;
     auto catching = ForEachShard(ShardsIn(behind_), kCatchUpsAtOnce,
                                  [this](ShardId shard) { return CatchUp(shard).AsPromise(); });
@@ -209,8 +220,24 @@ Task<void> ClusterFeed::Read() {
   }
 }
 
+// While shards move, nodes send their clients a map only every few seconds. But a client asks for
+// one at once if a former primary sends a call back.
+Task<bool> ClusterFeed::FindNewerMap() {
+  if (const std::optional<ShardId> shard = absent_) {
+    const uint64_t reading = ClientAccess(client_).host().RandomId().lo;
+    const auto write = [reading](auto request) {
+      request.setReading(reading);
+      request.setRead();
+    };
+    auto asking = Ask(*shard, {}, write, kFeedAnswerLimit);
+    const Payload answer = co_await asking;
+  }
+  co_return ClientAccess(client_).map() != map_;
+}
+
 Task<void> ClusterFeed::ReadWorkers() {
   behind_.clear();
+  absent_.reset();
   const uint64_t reading = ClientAccess(client_).host().RandomId().lo;
   return ForEachWorker([this, reading](const WorkerRoute& worker) {
     const auto write = [reading](auto request) {
@@ -262,7 +289,9 @@ std::string ClusterFeed::WhyNoCut() const {
     return absl::StrCat("a node has taken ", absl::ToInt64Milliseconds(*last_read_),
                         " ms to answer, and calls would wait as long for a cut");
   }
-  if (holds_paid_ > Now()) return "cuts take so long that they would slow the cluster";
+  const bool takes_reserve = Now() >= last_cut_ + kGapForReserve;
+  if (holds_paid_ > Now() - (takes_reserve ? absl::ZeroDuration() : kHoldsAveraged / 2))
+    return "cuts take so long that they would slow the cluster";
   return "";
 }
 
@@ -308,6 +337,7 @@ Task<CutHead> ClusterFeed::Cut() {
     co_await Fail(Disconnected("a shard has changed too much between two requests"));
   auto confirming = Confirm();
   co_await confirming;
+  last_cut_ = began;
   last_.loss = LossSinceLastCut();
   last_.at = absl::FromUnixMillis(at_ms);
   last_.cluster = map_->cluster;

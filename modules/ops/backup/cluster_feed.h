@@ -95,6 +95,7 @@ class ClusterFeed {
   bool TakeShard(wire::FeedAnswer::Shard::Reader in);
   void TakeChanges(ShardId shard, capnp::Data::Reader bytes);
   Task<void> ReadWorkers();
+  Task<bool> FindNewerMap();
   Task<void> CatchUp(ShardId shard);
   Task<void> Scan(ShardId shard, absl::Time until);
   Task<void> Confirm();
@@ -114,10 +115,12 @@ class ClusterFeed {
   std::map<ShardId, ActorId> scans_;   // The first entry that each open scan has not read.
   std::map<ShardId, Version> behind_;  // Where each of these shards was when it said so.
   std::set<ShardId> with_losses_;
+  std::optional<ShardId> absent_;  // A shard that its worker in map_ has not served.
 
   std::optional<absl::Duration> last_read_;       // How long the workers took, if it was complete.
   absl::Duration longest_hold_;                   // Of the present cut.
   absl::Time holds_paid_ = absl::InfinitePast();  // When the holds so far are within their share.
+  absl::Time last_cut_ = absl::InfinitePast();
   Counts counts_;
 };
 

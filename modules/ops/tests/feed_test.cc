@@ -221,6 +221,15 @@ TEST_P(FeedTest, ScansNothingInARollingRestart) {
   }
 }
 
+TEST_P(FeedTest, MakesPointsWhileShardsKeepMoving) {
+  Begin({.seed = GetParam(), .config = {.shards = 256}});
+  Follow();
+  cluster_->Stop("a");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has("a"); }));
+  cluster_->Restart("a");
+  for (int i = 0; i < 5; ++i) EXPECT_GE(PointsWithin(absl::Seconds(2)), 1) << i;
+}
+
 TEST_P(FeedTest, KeepsItsNotesWithinTheirShareAndThenScansUnderLoad) {
   constexpr size_t kMemoryBytes = 4 << 20;
   sim::ClusterOptions options{.seed = GetParam(), .config = {.shards = 1}};
@@ -545,7 +554,7 @@ TEST_P(FeedTest, KeepsItsHoldsWithinTheirShare) {
   options.world.link.latency_min = options.world.link.latency_max = absl::Milliseconds(10);
   Begin(options);
   Follow();
-  cluster_->Run(absl::Seconds(30));  // It may use up the share of the minute before its start.
+  cluster_->Run(absl::Minutes(2));  // It may use up the share of the minute before its start.
   const absl::Duration before = counts().held;
   const int points = PointsWithin(absl::Minutes(1));
   EXPECT_NEAR(absl::ToDoubleMilliseconds(counts().held - before), 60'000 / 200.0, 25);
