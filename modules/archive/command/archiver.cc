@@ -9,7 +9,7 @@
 #include "metrics_port.h"
 #include "operator_command.h"
 #include "troupe/actors/client_access.h"
-#include "troupe/ops/backup/cluster_export.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
@@ -211,9 +211,20 @@ void Archiver::RecordBackup() {
   if (Now() < next_record_ ||
       stored < ClientAccess(client_).host().clock().WallNow() - kRecordedAgeMax)
     return;
+  // One shard is enough for the alert. Thousands would renew their leases for a minute.
+  const SharedMap map = ClientAccess(client_).map();
+  const auto type = std::ranges::find_if(map->types, [this](const HostedType& one) {
+    return !one.retired && (one.durable || options_.shards == FedShards::kAll);
+  });
+  if (type == map->types.end()) return;
   next_record_ = Now() + kRecordEvery;
+  const ActorId address{type->id, ""};
+  const ShardId shard = ShardOf(address, *map);
+  auto calls = kj::heap<ShardCalls>(client_, std::map<ShardId, ActorId>{{shard, address}});
+  auto recording = calls->Import(
+      shard, [stored](auto request) { request.setRecordBackup(absl::ToUnixSeconds(stored)); });
   recording_ =
-      ClusterExport::Record(client_, stored).AsPromise().eagerlyEvaluate([this](kj::Exception&&) {
+      recording.ignoreResult().attach(kj::mv(calls)).eagerlyEvaluate([this](kj::Exception&&) {
         next_record_ = Now() + kRecordedAgeMax;
       });
 }

@@ -129,7 +129,7 @@ class Bench:
             seconds_until_quiet(cluster)
             self.report("three nodes without an archiver", cores(cluster.nodes), "% of a core")
             archiver = Archiver(cluster)
-            time.sleep(5)  # It records a backup in each shard at its start.
+            seconds_until_quiet(cluster)
             self.report("three nodes and their archiver", cores(cluster.nodes + cluster.helpers), "% of a core")
             self.report_cuts(archiver)
 
