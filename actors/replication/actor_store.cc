@@ -115,7 +115,8 @@ void ActorStore::Erase(Entry* entry) {
 // views, sets the version, and notes the change in recent_.
 [[gnu::always_inline]] inline StoredActor& ActorStore::Stamp(Entry* found, ActorView actor,
                                                              Version version, EntryChange change) {
-  if (notes_ != nullptr) [[unlikely]] notes_->Add(actor, version, change);
+  if (notes_ != nullptr) [[unlikely]]
+    notes_->Add(actor, version, change);
   if (found == nullptr) {
     found = &Insert(actor);
   } else if (!views_.empty()) {
@@ -206,7 +207,7 @@ ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const Acto
 
 const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {
   return Stamp(EntryOf(actor), actor, std::max(version, VersionOf(actor)),
- Has(actor) ? EntryChange::kReplaced : EntryChange::kErased);
+               Has(actor) ? EntryChange::kReplaced : EntryChange::kErased);
 }
 
 std::vector<Report::Entry> ActorStore::ListAboveMark() const {

@@ -54,7 +54,8 @@ class ChangeNotes {
   std::vector<Version> applied_;  // The last batch of each epoch, from that of since_ on.
   std::list<Note> notes_;         // In the order of `changed`.
   // The keys borrow from notes_.
-  absl::flat_hash_map<ActorView, std::list<Note>::iterator, ActorView::Hash, ActorView::Equal> by_id_;
+  absl::flat_hash_map<ActorView, std::list<Note>::iterator, ActorView::Hash, ActorView::Equal>
+      by_id_;
   size_t key_bytes_ = 0;
   absl::Time now_ = absl::InfiniteFuture();  // Of the last Trim().
 };
