@@ -47,6 +47,36 @@ std::optional<absl::CivilSecond> CivilTimeIn(const std::string& text, const char
   return std::nullopt;
 }
 
+// `lower` is `given` in lower case, and has a date, a time of day, or both.
+std::optional<absl::Time> TimeOfClock(const std::string& given, absl::string_view lower,
+                                      absl::Time now, absl::TimeZone zone) {
+  std::string plain = absl::StrReplaceAll(
+      lower, {{" utc", "z"}, {" z", "z"}, {" +", "+"}, {" -", "-"}, {"t", " "}});
+  for (const char* format : {"%E4Y-%m-%d %H:%M:%E*S%Ez", "%E4Y-%m-%d %H:%M%Ez"}) {
+    if (absl::Time at; absl::ParseTime(format, plain, &at, nullptr) && plain[0] != 'i') return at;
+  }
+  if (plain.ends_with('z')) {
+    plain.pop_back();
+    zone = absl::UTCTimeZone();
+  }
+  if (plain.find(':') == plain.npos && plain.find('-') != plain.npos) plain += " 00:00";
+  const size_t dot = std::min(plain.find('.'), plain.size());
+  absl::Duration fraction;
+  auto civil = CivilTimeIn(plain.substr(0, dot), "%E4Y-%m-%d ");
+  if (const auto clock = CivilTimeIn(plain.substr(0, dot), "")) {
+    civil = absl::CivilSecond(absl::ToCivilDay(now, zone)) + (*clock - absl::CivilSecond());
+    if (*civil > absl::ToCivilSecond(now, zone)) *civil -= int64_t{24} * 60 * 60;
+  }
+  if (civil && plain[0] != 'i' &&
+      absl::ParseDuration(absl::StrCat("0", plain.substr(dot), "s"), &fraction)) {
+    const auto at = zone.At(*civil);
+    if (at.kind == absl::TimeZone::TimeInfo::UNIQUE) return at.pre + fraction;
+    Throw(Failed(absl::StrCat("the clocks were changed around ", Printable(given),
+                              ": add the offset from UTC, such as +02:00")));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string ArchiverStart::ToString() const { return absl::StrFormat("%d-%08x", number, random); }
@@ -120,31 +150,8 @@ absl::Time ParsePointInTime(std::string_view text, absl::Time now, absl::TimeZon
       return now - *ago;
   } else if (absl::Duration since; absl::ConsumePrefix(&rest, "@")) {
     if (absl::ParseDuration(absl::StrCat(rest, "s"), &since)) return absl::UnixEpoch() + since;
-  } else {
-    std::string plain = absl::StrReplaceAll(
-        rest, {{" utc", "z"}, {" z", "z"}, {" +", "+"}, {" -", "-"}, {"t", " "}});
-    for (const char* format : {"%E4Y-%m-%d %H:%M:%E*S%Ez", "%E4Y-%m-%d %H:%M%Ez"}) {
-      if (absl::Time at; absl::ParseTime(format, plain, &at, nullptr) && plain[0] != 'i') return at;
-    }
-    if (plain.ends_with('z')) {
-      plain.pop_back();
-      zone = absl::UTCTimeZone();
-    }
-    if (plain.find(':') == plain.npos && plain.find('-') != plain.npos) plain += " 00:00";
-    const size_t dot = std::min(plain.find('.'), plain.size());
-    absl::Duration fraction;
-    auto civil = CivilTimeIn(plain.substr(0, dot), "%E4Y-%m-%d ");
-    if (const auto clock = CivilTimeIn(plain.substr(0, dot), "")) {
-      civil = absl::CivilSecond(absl::ToCivilDay(now, zone)) + (*clock - absl::CivilSecond());
-      if (*civil > absl::ToCivilSecond(now, zone)) *civil -= int64_t{24} * 60 * 60;
-    }
-    if (civil && plain[0] != 'i' &&
-        absl::ParseDuration(absl::StrCat("0", plain.substr(dot), "s"), &fraction)) {
-      const auto at = zone.At(*civil);
-      if (at.kind == absl::TimeZone::TimeInfo::UNIQUE) return at.pre + fraction;
-      Throw(Failed(absl::StrCat("the clocks were changed around ", Printable(given),
-                                ": add the offset from UTC, such as +02:00")));
-    }
+  } else if (const auto at = TimeOfClock(given, rest, now, zone)) {
+    return *at;
   }
   Throw(
       Failed(absl::StrCat("expected a time such as 2027-03-02T14:03:10Z, \"2027-03-02 14:03\", "

@@ -220,7 +220,8 @@ void ArchiveKeeper::Scrub() {
         if (end <= scrubbed_) continue;
         scrubbed_ = end;
         file->Read(block);
-        if ((bytes += block.bytes) >= kScrubbedAtOnce) return;
+        bytes += block.bytes;
+        if (bytes >= kScrubbedAtOnce) return;
       }
     }
   }

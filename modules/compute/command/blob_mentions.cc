@@ -122,7 +122,7 @@ void BlobMentions::ReadMessage(const ActorId& actor,
   });
 }
 
-void BlobMentions::ReadValue(const ActorId& actor, capnp::DynamicValue::Reader value) {
+void BlobMentions::ReadValue(const ActorId& actor, const capnp::DynamicValue::Reader& value) {
   if (value.getType() == capnp::DynamicValue::LIST) {
     for (const auto element : value.as<capnp::DynamicList>()) ReadValue(actor, element);
     return;

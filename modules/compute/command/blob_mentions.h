@@ -40,7 +40,7 @@ class BlobMentions {
   void ReadCalls();
   void ReadMessage(const ActorId& actor, const std::optional<capnp::StructSchema>& schema,
                    std::string_view bytes);
-  void ReadValue(const ActorId& actor, capnp::DynamicValue::Reader value);
+  void ReadValue(const ActorId& actor, const capnp::DynamicValue::Reader& value);
 
   const StoredBackup& backup_;
   const RestoreOptions& restored_;

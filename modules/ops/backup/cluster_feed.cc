@@ -178,7 +178,8 @@ Task<void> ClusterFeed::TakeReading(const WorkerRoute& worker, uint64_t reading,
       sink_.BeginRun(shard.getShard());
     }
     for (const auto entries : in.root.getEntries()) {
-      KJ_REQUIRE(read.contains(entries.getShard()), "a node has sent entries of an unlisted shard");
+      if (!read.contains(entries.getShard()))
+        Throw(Failed("a node has sent entries of an unlisted shard"));
       TakeChanges(entries.getShard(), entries.getBytes());
     }
     const uint32_t next = in.root.getNextPart();

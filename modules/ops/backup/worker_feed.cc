@@ -193,7 +193,8 @@ void WorkerFeed::Answer(ServingShard& shard, kj::Own<InboundCall>& call) {
       return AnswerWhenSafe(id, kj::mv(call));
     }
     case wire::FeedRequest::PART:
-      KJ_REQUIRE(request.getPart() != 0, "the first part comes with the reading");
+      if (request.getPart() == 0)
+        return call->Finish(Failed("the first part comes with the reading"));
       return AnswerPart(id, request.getPart(), *call);
     case wire::FeedRequest::CHANGES_FROM:
     case wire::FeedRequest::SCAN_FROM:
