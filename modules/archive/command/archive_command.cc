@@ -76,6 +76,12 @@ absl::StatusOr<ArchiveRequest> ReadArchiveRequest(const std::vector<std::string>
   if (request.place.find("://") != std::string::npos && !ArchiveStore::IsRemote(request.place))
     return absl::InvalidArgumentError(
         "archive: expected rclone:REMOTE:PATH for a bucket, got a URL");
+  // Otherwise the secrets would lie here in plain text, although the remote may encrypt them.
+  if (!ArchiveStore::IsRemote(request.place) && request.place.find(':') < request.place.find('/')) {
+    return absl::InvalidArgumentError(absl::StrCat("archive: expected rclone:", request.place,
+                                                   " for a remote, or ./", request.place,
+                                                   " for a directory"));
+  }
   if (!request.lists && request.dir.empty() == ArchiveStore::IsRemote(request.place)) {
     return absl::InvalidArgumentError(
         request.dir.empty() ? "archive: with rclone, name a directory on this machine with --dir"
@@ -91,7 +97,7 @@ int ListPoints(const std::string& place) {
   const std::vector<absl::Time> points = index.WholePoints();
   const auto rank = [&points](size_t next) {
     const absl::Duration gap = points[next] - points[next - 1];
-    return (gap > absl::Seconds(30)) + (gap > absl::Minutes(30)) + (gap > absl::Minutes(90));
+    return (gap > absl::Seconds(15)) + (gap > absl::Minutes(30)) + (gap > absl::Minutes(90));
   };
   for (size_t first = 0, end = 1; first < points.size(); first = end++) {
     const int least = end + 1 < points.size() ? std::min(rank(end), rank(end + 1)) : 0;

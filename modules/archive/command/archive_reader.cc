@@ -46,11 +46,12 @@ PointFiles ArchiveReader::StepsAfter(absl::Time at, Id128 id, Steps wanted) cons
   std::vector<ArchiveName> steps;
   for (absl::Time from = at;; from = steps.back().to) {
     const ArchiveName* best = nullptr;
-    // The points of a former archiver may lead nowhere.
+    // They are sorted by their last points, and then by their writers. The points of a former
+    // archiver may lead nowhere, but a later one also merges the seconds of a former one.
     for (const ArchiveName& name : listed.files()) {
       if (name.from != from) continue;
-      if (best == nullptr || name.writer > best->writer ||
-          (name.writer == best->writer && wanted == Steps::kLongest))
+      if (best == nullptr ||
+          (wanted == Steps::kLongest ? name.writer >= best->writer : name.to == best->to))
         best = &name;
     }
     if (best == nullptr) break;

@@ -194,8 +194,11 @@ void HistoryPrinter::Print(const ActorVersion& version) {
   if (!request_.json) {
     std::cout << TextOfPoint(version.at) << "  " << (state ? state->text() : "erased") << '\n';
     PrintText(changes);
+    if (version.is_locked)
+      std::cout << "  in a transaction, whose changes a restore of this point may also bring\n";
   } else {
     Json line = Json::Object({{"time", TextOfPoint(version.at)}, {"state", state}});
+    if (version.is_locked) line.Add({{"in_transaction", true}});
     if (!changes) {
       line.Add({{"maps_too_large", true}});
     } else if (!changes->empty()) {

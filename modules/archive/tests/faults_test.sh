@@ -12,6 +12,7 @@ new_cluster "$program"
 mkdir "$work/home"
 touch "$work/home/letter.txt"
 fails_with 'has other files, such as letter.txt' troupe archive "$work/home"
+fails_with 'expected rclone:store:shop for a remote' troupe archive store:shop
 fails_with 'with a colon after the remote' troupe archive rclone:store --dir "$work/local"
 
 # A limit on the size of files stands for a full disk, because mounting one needs rights. The output

@@ -358,6 +358,22 @@ TEST_F(ArchiveFiles, KeepTheirPointsThroughWeeksOfFaults) {
   EXPECT_GT(follower_.steps, 3 * follower_.comparisons);
 }
 
+TEST_F(ArchiveFiles, GiveEachSecondAlthoughALaterArchiverHasMergedThem) {
+  {
+    Writer first(*this, "0");
+    for (int i = 0; i < 9; ++i) CutAndStore(first, absl::Seconds(20));
+  }
+  Writer second(*this, "1");
+  ASSERT_TRUE(second.keeper.Tidy());
+  ASSERT_LT(reader_.PointAt().files().size(), cuts_.size());
+  for (auto at = cuts_.begin(); std::next(at) != cuts_.end(); ++at) {
+    const PointFiles steps = reader_.StepsAfter(at->first, reader_.PointAt(at->first).manifest().id,
+                                                ArchiveReader::Steps::kShortest);
+    ASSERT_FALSE(steps.empty());
+    EXPECT_EQ(steps.front()->name().to, std::next(at)->first);
+  }
+}
+
 TEST_F(ArchiveFiles, LoseAnErasedActorWithinAWeekAfterTheKeptTime) {
   Writer writer(*this, "0");
   Set("erased", "a person's data" + std::string(300'000, '.'));  // The hours never outweigh it.

@@ -77,10 +77,15 @@ BlockFile::BlockFile(std::string path, kj::AutoCloseFd fd)
   size_ = static_cast<uint64_t>(status.st_size);
 }
 
-std::string BlockFile::ReadManifest(Kind kind, uint32_t& format_level) const {
+std::string BlockFile::ReadManifest(Kind kind, uint32_t& format_level) {
+  kind_ = kind;
   BlockFileFooter footer;
   const std::string end = ReadChecked(size_ - sizeof footer, sizeof footer, std::nullopt);
-  if (std::string_view in = end; !TakeFlat(in, footer) || footer.kind != kind) ThrowDamaged();
+  if (std::string_view in = end; !TakeFlat(in, footer)) ThrowDamaged();
+  if (kind == Kind::kBackup && footer.kind == Kind::kArchive)
+    Throw(
+        Failed(path_ + " is one file of an archive: name the whole archive, and a time with --at"));
+  if (footer.kind != kind) ThrowDamaged();
   std::string manifest = ReadChecked(size_ - sizeof footer - footer.manifest_bytes,
                                      footer.manifest_bytes, footer.crc32c ^ footer.format_level);
   if (footer.format_level == 0) ThrowDamaged();
@@ -93,9 +98,13 @@ std::string BlockFile::ReadManifest(Kind kind, uint32_t& format_level) const {
 
 void BlockFile::ThrowDamaged() const {
   is_damaged_ = true;
-  Throw(Failed(absl::StrCat(
-      path_,
-      " is damaged or incomplete: restore from another copy of it, or from another backup")));
+  if (kind_ == Kind::kArchive) {
+    Throw(Failed(path_ + " is damaged or incomplete: put a good copy back, or else move it out of "
+                         "the archive, because other files may have the same changes"));
+  }
+  Throw(
+      Failed(path_ +
+             " is damaged or incomplete: restore from another copy of it, or from another backup"));
 }
 
 std::string BlockFile::ReadChecked(uint64_t offset, uint64_t bytes,

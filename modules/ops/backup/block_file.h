@@ -55,7 +55,7 @@ class BlockFile {
 
  protected:
   // Returns the manifest, and sets `format_level`. Refuses a level that this program does not know.
-  std::string ReadManifest(Kind kind, uint32_t& format_level) const;
+  std::string ReadManifest(Kind kind, uint32_t& format_level);
 
  private:
   std::string ReadChecked(uint64_t offset, uint64_t bytes, std::optional<uint32_t> crc32c) const;
@@ -63,6 +63,7 @@ class BlockFile {
   const std::string path_;
   const kj::AutoCloseFd fd_;
   uint64_t size_ = 0;
+  Kind kind_ = Kind::kBackup;
   mutable std::atomic<bool> is_damaged_ = false;
 };
 

@@ -80,7 +80,8 @@ ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, Resto
 std::string ClusterRestore::Note(Stage stage) const {
   return absl::StrCat(
       options_.only ? NameOf(*options_.only, map_.get()) + " of " : "", backup_.info.id.ToString(),
-      ", made at ", absl::FormatTime("%F %T UTC", backup_.info.made_at, absl::UTCTimeZone()),
+      ", made at ",
+      absl::FormatTime("%F %H:%M:%E*S UTC", backup_.info.made_at, absl::UTCTimeZone()),
       options_.without.empty() ? "" : ", without ", absl::StrJoin(options_.without, ","),
       stage == Stage::kComplete ? ", complete" : "");
 }

@@ -251,7 +251,9 @@ inline void FedArchive::CheckCauses(const ShardReplica& primary,
   constexpr uint64_t kRemoval = 2;  // ChannelLog::EntryKind::kRemoved.
   const ShardId shard = primary.shard();
   // Loads a log with the letters that were removed, and returns those to other shards.
-  const auto sent_in = [shard](ChannelLog::Segments segments) {
+  const auto sent_in = [shard](const ChannelLog::Segments& whole) {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the loop changes it.
+    ChannelLog::Segments segments = whole;
     std::deque<std::string> kept;
     for (auto& [row, bytes] : segments) {
       std::string& out = kept.emplace_back();

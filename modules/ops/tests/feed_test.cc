@@ -36,7 +36,7 @@ class FeedTest : public RecoveryFixture {
     cluster_ = nullptr;
   }
   sim::ClusterOptions OnDisk() { return {.seed = GetParam(), .on_disk = true}; }
-  void Begin(sim::ClusterOptions options, ActorTypeOptions vaults = {}) {
+  void Begin(const sim::ClusterOptions& options, ActorTypeOptions vaults = {}) {
     End();
     registry_ = Registry();
     registry_.Host<VaultActor>(std::move(vaults));

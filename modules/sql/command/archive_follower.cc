@@ -41,6 +41,15 @@ void EndFollower(int) {
   if (!follower_must_end.exchange(true)) ::alarm(kSecondsToEndStep);
 }
 
+absl::Duration RestAfterFailure(absl::Duration pause, absl::Duration took) {
+  return pause == kFollowAgain.min ? pause : std::clamp(took, pause, kRestAfterFailureMax);
+}
+
+void RestUnlessEnding(absl::Duration rest) {
+  for (const absl::Time end = absl::Now() + rest; !follower_must_end && absl::Now() < end;)
+    absl::SleepFor(kLookInDirectory);
+}
+
 // A place is the time of a point, its cluster, its id, and the choice of types.
 struct PlaceParts {
   explicit PlaceParts(const std::string& place) {
@@ -187,7 +196,10 @@ bool ArchiveFollower::TakeSteps(Search search) {
     const PointManifest& to = step.back()->manifest();
     if (!std::ranges::all_of(
             step, [this](const auto& file) { return base_->CanApply(file->manifest()); })) {
-      CopyWhole(one_by_one ? to.at : newest, "a schema has changed, or the cluster has lost data");
+      const bool has_loss = std::ranges::any_of(
+          step, [](const auto& file) { return !file->manifest().loss.empty(); });
+      CopyWhole(one_by_one ? to.at : newest,
+                has_loss ? "the cluster has lost data" : "the types or their shards have changed");
       break;
     }
     Apply(step, [&] {
@@ -329,13 +341,10 @@ int RunFollower(FollowOptions options, const SavepointJudges& judges, CopyTarget
       if (options.ends_at_newest || error.getType() == kj::Exception::Type::UNIMPLEMENTED) throw;
       trouble.Note(Words(error));
       pause = kFollowAgain.Next(pause);
-      rest = pause == kFollowAgain.min
-                 ? pause
-                 : std::clamp(absl::Now() - began, pause, kRestAfterFailureMax);
+      rest = RestAfterFailure(pause, absl::Now() - began);
     }
     reached_ms = absl::ToUnixMillis(follower.reached().value_or(absl::UnixEpoch()));
-    for (const absl::Time end = absl::Now() + rest; !follower_must_end && absl::Now() < end;)
-      absl::SleepFor(kLookInDirectory);
+    RestUnlessEnding(rest);
   }
   return 0;
 }
