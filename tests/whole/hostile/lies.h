@@ -6,6 +6,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/ops/backup/shard_calls.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.capnp.h"
@@ -147,7 +148,7 @@ class Lies {
     const uint16_t part = PartMethod(table, static_cast<uint8_t>(Below(4)), flags);
     const uint16_t method =
         OneOf({part, part, kEraseMethod, kSchemaMethod, kScanMethod, kWaitersMethod,
-               static_cast<uint16_t>(kRepairMethod + 1 + Below(20))});
+               static_cast<uint16_t>(kFeedMethod + 1 + Below(20))});
     Send(Victim(), kActivationInterface, method, EmptyResults());
   }
   void Scan() {
