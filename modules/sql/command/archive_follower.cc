@@ -320,7 +320,7 @@ int RunFollower(FollowOptions options, const SavepointJudges& judges, CopyTarget
   });
   std::signal(SIGTERM, EndFollower);
   std::signal(SIGINT, EndFollower);
-  Trouble trouble("the copy stands still", absl::ZeroDuration());
+  Trouble trouble("the copy is paused", absl::ZeroDuration());
   absl::Duration pause, quiet = kListAgain.min;
   for (absl::Time next_listing = absl::Now(); !follower_must_end;) {
     const absl::Time began = absl::Now();
