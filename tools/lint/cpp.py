@@ -2,10 +2,13 @@
 
 Both read the file by itself, so both notice a missing include. A header that its source includes first
 is by itself there, so clang-tidy checks the two in one run.
+
+clang-tidy spends most of its time on the included headers. So it first reads several files of a folder
+together. If it finds nothing, each of them must only compile by itself.
 """
 import re
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
@@ -19,6 +22,7 @@ COMPAT = Path("tools/cmake/compat")
 PACKAGES = Path("/var/lib/dpkg/status")  # Changes with each compiler, tool and system header.
 REMARK = re.compile(r"^(?=\S.*:\d+:\d+: warning: )", re.M)
 FIRST_DIRECTIVE = re.compile(r'\A(?://.*\n|\n)*#include "(?:.*/)?(.*)"')
+JOINED_MAX = 12  # After a remark, all these files are read again, each by itself.
 NO_TARGET = ("No target of the preset `check` compiles or includes this file, so its options are unknown. Add it to "
              "a target. If only a script or another project builds it, add an OBJECT library under if(TROUPE_CHECK).")
 
@@ -79,14 +83,46 @@ class Tidying:
         return [f"clang-{self.clang}", *self.options(), str(self.path.absolute())]
 
     def find_faults(self) -> str:
-        shown = [f"--header-filter=/{re.escape(self.header.name)}$"] if self.header else []
-        status, output = run([f"clang-tidy-{self.clang}", "--quiet", f"--config-file={TIDY_CONFIG}", *shown,
-                              str(self.path.absolute()), "--", *self.options()])
+        return self.find_faults_with([])
+
+    def find_faults_with(self, others: list["Tidying"]) -> str:
+        """Also checks the other units, which have the same options."""
+        files = [file for unit in [*others, self] for file in unit.files()]
+        first = [word for unit in others for word in ("-include", str(unit.path.absolute()))]
+        shown = "|".join(re.escape(file.name) for file in files)
+        status, output = run([f"clang-tidy-{self.clang}", "--quiet", f"--config-file={TIDY_CONFIG}",
+                              f"--header-filter=/({shown})$", str(self.path.absolute()), "--", *self.options(), *first])
         if status:
             return output or f"clang-tidy ended with status {status}"
         # clang-tidy also shows a remark about another file, if one of its notes points into this one.
         remarks = REMARK.split(output)[1:]
-        return "".join(remark for remark in remarks if real_path(remark.split(":")[0]) in self.files())
+        return "".join(remark for remark in remarks if real_path(remark.split(":")[0]) in files)
+
+    def find_faults_of_compiler(self) -> str:
+        return faults_of([*self.compiler_line(), "-fsyntax-only"])
+
+
+def groups_of(units: list[Tidying]) -> list[list[Tidying]]:
+    """Returns units that may be read together. Headers come first, because a source may include them."""
+    alike: dict[tuple[str, ...], list[Tidying]] = {}
+    for unit in sorted(units, key=lambda unit: unit.path.suffix not in HEADER_SUFFIXES):
+        if "int main(" not in unit.path.read_text(errors="replace"):
+            alike.setdefault((str(unit.path.parent), *unit.options()), []).append(unit)
+    groups = [same[first:first + JOINED_MAX] for same in alike.values() for first in range(0, len(same), JOINED_MAX)]
+    return [group for group in groups if len(group) > 1 and group[-1].path.suffix not in HEADER_SUFFIXES]
+
+
+def shortened(checks: list[Check], units: list[Tidying], jobs: int) -> list[Check]:
+    """Returns the checks, without clang-tidy for the units that have passed it together."""
+    keys = {check.title: check.key() for check in checks}
+    groups = groups_of(units)
+    if groups:
+        say(f"clang-tidy reads {sum(map(len, groups))} files in {len(groups)} groups")
+    with ThreadPoolExecutor(jobs) as pool:
+        faults = list(pool.map(lambda group: group[-1].find_faults_with(group[:-1]), groups))
+    tidy = {unit.title(): unit for group, found in zip(groups, faults) if not found for unit in group}
+    return [replace(check, find_faults=tidy[check.title].find_faults_of_compiler)
+            if check.title in tidy and check.key() == keys[check.title] else check for check in checks]
 
 
 def own_header(source: Path, tree: Tree) -> Path | None:
@@ -156,6 +192,6 @@ def check_cpp(tree: Tree, clang: str, runner: Runner) -> None:
         checks = runner.not_cached(pool.map(lambda unit: check_of(unit, runner.cache), units))
     to_run = [unit_of[check.title] for check in checks]
     preset.precompile_headers(unit.command for unit in to_run if isinstance(unit, Compilation))
-    runner.run(checks)
+    runner.run(shortened(checks, [unit for unit in to_run if isinstance(unit, Tidying)], runner.jobs))
     if runner.failed == failed_before and key_of_all(tree, clang) == key:
         runner.cache.put(key)

@@ -241,7 +241,8 @@ void Archiver::WriteMetrics(MetricsText& text) const {
            static_cast<double>(counts_.scans));
   text.Add("troupe_archive_holds_total", "counter",
            "Cuts for which the nodes have held answers back.", static_cast<double>(counts_.holds));
-  text.Add("troupe_archive_held_seconds_total", "counter", "How long they have done so.",
+  text.Add("troupe_archive_held_seconds_total", "counter",
+           "How long the nodes have held answers back for cuts.",
            absl::ToDoubleSeconds(counts_.held));
 }
 
