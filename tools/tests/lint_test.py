@@ -164,6 +164,14 @@ class LintTest(ProjectTest):
             self.assertRegex(self.output, fault)
         self.assertNotRegex(self.output, r"old\.h:\d+:\d+: warning")
 
+    def test_finds_faults_in_files_that_are_read_together(self):
+        self.begin(CPP)
+        self.write({"layer/one/a.cc": BAD_CPP.format("Half"), "layer/one/b.cc": "int b;\n",
+                    "layer/two/a.cc": '#include "troupe/size.h"\nSize a;\n', "layer/two/b.cc": "Size b;\n"})
+        self.expect(passed=["clang-tidy layer/one/b.cc", "clang-tidy layer/two/a.cc"],
+                    failed=["clang-tidy layer/one/a.cc", "clang-tidy layer/two/b.cc"])
+        self.assertIn("4 files in 2 groups", self.output)
+
     def test_another_clone_checks_only_what_has_changed(self):
         new = ["clang-tidy layer/new.cc layer/new.h"]
         self.begin(CPP)
