@@ -112,6 +112,10 @@ def groups_of(units: list[Tidying]) -> list[list[Tidying]]:
     return [group for group in groups if len(group) > 1 and group[-1].path.suffix not in HEADER_SUFFIXES]
 
 
+def faults_of_group(group: list[Tidying]) -> str:
+    return group[-1].find_faults_with(group[:-1])
+
+
 def shortened(checks: list[Check], units: list[Tidying], jobs: int) -> list[Check]:
     """Returns the checks, without clang-tidy for the units that have passed it together."""
     keys = {check.title: check.key() for check in checks}
@@ -119,7 +123,7 @@ def shortened(checks: list[Check], units: list[Tidying], jobs: int) -> list[Chec
     if groups:
         say(f"clang-tidy reads {sum(map(len, groups))} files in {len(groups)} groups")
     with ThreadPoolExecutor(jobs) as pool:
-        faults = list(pool.map(lambda group: group[-1].find_faults_with(group[:-1]), groups))
+        faults = list(pool.map(faults_of_group, groups))
     tidy = {unit.title(): unit for group, found in zip(groups, faults) if not found for unit in group}
     return [replace(check, find_faults=tidy[check.title].find_faults_of_compiler)
             if check.title in tidy and check.key() == keys[check.title] else check for check in checks]
