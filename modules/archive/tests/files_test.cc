@@ -301,8 +301,8 @@ void ArchiveFiles::Follow() {
   follower_ = {whole.back(), newest.manifest().id, ContentsOf(newest), steps, comparisons + 1};
 }
 
-// NOLINTNEXTLINE(readability-function-cognitive-complexity): one walk, with a branch for each
-// fault.
+// This is one walk, with a branch for each fault.
+// NOLINTNEXTLINE(readability-function-cognitive-complexity)
 TEST_F(ArchiveFiles, KeepTheirPointsThroughWeeksOfFaults) {
   std::list<Writer> writers;  // The last one has taken over.
   size_t starts = 0, replaced = 0, failures = 0;

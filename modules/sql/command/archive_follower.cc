@@ -50,6 +50,12 @@ void RestUnlessEnding(absl::Duration rest) {
     absl::SleepFor(kLookInDirectory);
 }
 
+const char* WhyNoStep(const PointFiles& files) {
+  const auto has_loss = [](const auto& file) { return !file->manifest().loss.empty(); };
+  return std::ranges::any_of(files, has_loss) ? "the cluster has lost data"
+                                              : "the types or their shards have changed";
+}
+
 // A place is the time of a point, its cluster, its id, and the choice of types.
 struct PlaceParts {
   explicit PlaceParts(const std::string& place) {
@@ -196,10 +202,7 @@ bool ArchiveFollower::TakeSteps(Search search) {
     const PointManifest& to = step.back()->manifest();
     if (!std::ranges::all_of(
             step, [this](const auto& file) { return base_->CanApply(file->manifest()); })) {
-      const bool has_loss = std::ranges::any_of(
-          step, [](const auto& file) { return !file->manifest().loss.empty(); });
-      CopyWhole(one_by_one ? to.at : newest,
-                has_loss ? "the cluster has lost data" : "the types or their shards have changed");
+      CopyWhole(one_by_one ? to.at : newest, WhyNoStep(step));
       break;
     }
     Apply(step, [&] {
