@@ -39,7 +39,7 @@ troupe_script_test(whole_versions_json_test versions/json_test.sh
   troupe-test-wallets-older troupe-test-wallets-newer)
 file(GLOB sources CONFIGURE_DEPENDS hostile/*_test.cc)
 troupe_test(whole_hostile_test SOURCES ${sources}
-  DEPENDS troupe::sim troupe::compute troupe_test_actors transactions_test_actors
+  DEPENDS troupe::storm troupe::compute troupe_test_actors transactions_test_actors
   PRECOMPILED troupe_precompiled_sim_test TIMEOUT 1200)
 troupe_schema(whole_hostile_test hostile/porter.capnp)
 target_include_directories(whole_hostile_test PRIVATE ${PROJECT_SOURCE_DIR}/modules/compute/tests)
