@@ -13,6 +13,9 @@
 #include "guide/workflows.h"
 #include "patterns/game_room.h"
 #include "patterns/hot_key.h"
+#include "patterns/inlet.h"
+#include "patterns/meter.h"
+#include "patterns/outlet.h"
 #include "patterns/rate_limiter.h"
 #include "patterns/saga.h"
 #include "patterns/scheduled_job.h"
@@ -44,5 +47,6 @@ int main(int argc, char** argv) {
   node.Host<MemberActor>().Host<CityIndexActor>().Host<EmailIndexActor>();
   node.Host<LikeStripeActor>().Host<LikeTotalActor>();
   node.Host<GameActor>({.expire_after = absl::Hours(24)}).Host<troupe::Topic>().Know<GameEvents>();
+  node.Host<InletActor>().Host<MeterActor>().Host<OutletActor>();
   return node.Run();
 }

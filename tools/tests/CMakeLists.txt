@@ -111,6 +111,12 @@ if(TROUPE_INSTALL AND NOT TROUPE_SANITIZE)
   add_subdirectory(packages)
 endif()
 
+find_program(KCAT kcat)
+if(TARGET troupe-kafka AND KCAT AND PYTHON3)
+  troupe_script_test(kafka_sample_test ${PROJECT_SOURCE_DIR}/samples/tests/kafka_test.py
+    $<TARGET_FILE_DIR:troupe> NEEDS troupe troupe-kafka troupe-meters TIMEOUT 900)
+endif()
+
 if(TARGET troupe-in-asio AND TARGET troupe-in-grpc)
   troupe_script_test(embedded_samples_test embedded_samples_test.sh
     troupe-in-threads troupe-in-asio troupe-in-grpc)

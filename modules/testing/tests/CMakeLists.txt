@@ -24,3 +24,5 @@ set(sources examples/tests/guide_test.cc examples/tests/patterns_test.cc shop/sh
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/samples/)
 troupe_joined_tests(examples SOURCES ${sources} DEPENDS examples_schemas troupe::testing troupe::all
   TIMEOUT 600 LAUNCHER nice)
+troupe_test(examples_events_test SOURCES ${PROJECT_SOURCE_DIR}/samples/tests/events_test.cc
+  DEPENDS events_schema troupe::testing ops_test_helpers TIMEOUT 600)
