@@ -165,7 +165,7 @@ class EventsTest : public ::testing::Test {
   void NewCluster(size_t capacity = 1'000'000) {
     harness_.reset();
     harness_.emplace(troupe::testing::HarnessOptions{
-        .nodes = 3, .seed = ++clusters_, .renewal = troupe::testing::Renewal::kNever});
+        .nodes = 3, .seed = ++clusters_, .renewal = troupe::testing::Renewal::kAsInProduction});
     harness_->Host<InletActor>({.durable = true});
     harness_->Host<MeterActor>({.durable = true});
     harness_->Host<OutletActor>([capacity] { return std::make_unique<OutletActor>(capacity); },

@@ -50,7 +50,7 @@ class MockKafka:
             self.cluster, ctypes.c_int16(0), ctypes.c_size_t(1), (ctypes.c_int * 1)(code))
 
     def kcat(self, *arguments, lines=""):
-        return subprocess.run(["kcat", "-F", "/dev/null", "-q", "-b", self.brokers, *map(str, arguments)], input=lines,
+        return subprocess.run(["kcat", "-q", "-F", "/dev/null", "-b", self.brokers, *map(str, arguments)], input=lines,
                               stdout=subprocess.PIPE, text=True, check=True, timeout=LIMIT).stdout
 
     def write(self, partition, lines, codec="zstd"):
