@@ -62,7 +62,7 @@ int main(int argc, char** argv) try {
     const Inlet::Ref inlet = client.Get<Inlet>(words[5] + "-" + std::to_string(partition));
     KeepRunning([&] {
       KafkaSource source(client, settings, topic, partition);
-      client.Run([&] { return FeedInlet(inlet, source); }).Wait();
+      client.Run([&] { return FeedInlet(client, inlet, source); }).Wait();
     });
   } else {
     KafkaSink sink(settings, topic);

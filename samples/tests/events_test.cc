@@ -97,7 +97,7 @@ Task<void> RunFor(troupe::Client& client, absl::Duration time, Task<void> work) 
 Task<void> Consume(troupe::Client& client, Inlet::Ref inlet, const Partition& partition,
                    absl::Duration time = absl::Seconds(2), size_t batch_records = 1000) {
   PartitionSource source(client, partition, batch_records);
-  auto running = RunFor(client, time, FeedInlet(std::move(inlet), source));
+  auto running = RunFor(client, time, FeedInlet(client, std::move(inlet), source));
   co_await running;
 }
 
@@ -131,6 +131,8 @@ Task<void> ExpectAllOnce(Scenario& scenario) {
     EXPECT_EQ(total, world.partition.totals[meter.key()]);
   }
   EXPECT_EQ(world.database.Bills(), world.partition.bills);
+  const Place::Value confirmed = co_await scenario.Get<Outlet>("bills").Confirmed();
+  EXPECT_EQ(confirmed.number, world.database.events.size());
   auto asking = scenario.Get<Outlet>("rejects").Read({});
   const std::vector<Event::Value> rejects = co_await asking;
   EXPECT_EQ(rejects.size(), world.rejects);
@@ -294,7 +296,8 @@ TEST_F(EventsTest, TheConsumerStopsIfTheSourceHasDroppedRecordsUntilTheirLossIsA
 TEST_F(EventsTest, ATopicThatIsMadeAgainNeedsANewId) {
   partition_.Add("ann", 1, 5);
   harness_->Await(Consuming());
-  partition_ = {.time = partition_.time};
+  partition_ = Partition();
+  partition_.time = 100;
   partition_.Add("bob", 1, 3);
   EXPECT_THAT(harness_->Fails(Consuming()), HasSubstr("ends before the inlet's offset"));
   partition_.Add("bob", 1, 5);
@@ -308,12 +311,9 @@ TEST_F(EventsTest, AFullOutletHoldsUpTheInletAndLosesNothing) {
   NewCluster(2000);
   const std::string meter(100, 'm');
   partition_.Add(meter, 1000, 50'000);
-  // The refused batch is retried until the call's deadline.
-  const troupe::Error refusal = harness_->ErrorOf(
-      Consume(client(), harness_->Get<Inlet>("t-0", {.deadline = absl::Seconds(2)}), partition_,
-              absl::Minutes(1)));
-  EXPECT_EQ(refusal.kind(), troupe::ErrorKind::kOverloaded) << refusal.what();
+  harness_->Await(Consume(client(), inlet(), partition_, absl::Seconds(5)));
   EXPECT_LT(Next(), partition_.end);
+  harness_->Failover(outlet());
   EXPECT_THAT(harness_->Await(outlet().Read({})), SizeIs(2000));
 
   for (int round = 0; round < 100 && database_.events.size() < 50'000; ++round) {
@@ -357,7 +357,8 @@ TEST_F(EventsTest, AReaderGoesOnAtAPlaceThatTheBackupHasButNotWhileTheClusterIsH
   NewCluster();
   backup_.Restore(harness_->cluster(), client());
   Database other;
-  EXPECT_EQ(harness_->ErrorOf(other.Read(client(), outlet())).code(), troupe::ErrorCode::kHeld);
+  EXPECT_EQ(harness_->ErrorOf(other.Read(client(), outlet())).value().code(),
+            troupe::ErrorCode::kHeld);
   EXPECT_THAT(other.events, IsEmpty());
 
   harness_->Await(troupe::ClusterHold(client()).ReleaseAsService());

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "events.troupe.h"
+#include "troupe/actors/client.h"
 #include "troupe/json/json.h"
 
 // A larger record is rejected. A consumer cuts it off one byte later, so that it fits into a call.
@@ -72,7 +73,7 @@ class Source {
 };
 
 // The consumer. It runs in a client, and ends only by an error.
-inline troupe::Task<void> FeedInlet(Inlet::Ref inlet, Source& source) {
+inline troupe::Task<void> FeedInlet(troupe::Client& client, Inlet::Ref inlet, Source& source) {
   const InletState::Value progress = co_await inlet.Progress();
   const Source::Offsets kept = co_await source.Kept();
   if (progress.next < kept.first) {
@@ -87,6 +88,12 @@ inline troupe::Task<void> FeedInlet(Inlet::Ref inlet, Source& source) {
   source.Seek(std::max(kept.first, progress.last ? progress.last->offset : progress.next));
   for (;;) {
     const Batch::Value batch = co_await source.Read();
-    co_await inlet.Deliver(batch);  // Also an empty one, which finds out about a restore.
+    // An empty batch is delivered, too, because that finds out about a restore.
+    auto outcome = co_await troupe::Settled(inlet.Deliver(batch));
+    while (!outcome.ok() && outcome.error().code() == troupe::ErrorCode::kCongested) {
+      co_await client.Sleep(absl::Milliseconds(100));
+      outcome = co_await troupe::Settled(inlet.Deliver(batch));
+    }
+    if (!outcome.ok()) troupe::Throw(outcome.error());
   }
 }
