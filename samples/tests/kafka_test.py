@@ -6,6 +6,7 @@ and reads its topics. Nodes and bridges are killed, and all totals must be exact
 """
 import argparse
 import collections
+import contextlib
 import ctypes
 import http.client
 import json
@@ -41,6 +42,18 @@ class MockKafka:
         self.brokers = library.rd_kafka_mock_cluster_bootstraps(self.cluster).decode()
         for topic, partitions in TOPICS.items():
             self.do("topic_create", topic.encode(), partitions, 3)
+        self.answer_at_once()
+
+    def answer_at_once(self):
+        """Sets TCP_NODELAY, as Kafka's brokers do. The mock does not, which delays each page of events by 40 ms."""
+        listeners = set()
+        for descriptor in map(int, os.listdir("/proc/self/fd")):
+            with contextlib.suppress(OSError), socket.fromfd(descriptor, socket.AF_INET, socket.SOCK_STREAM) as one:
+                address = ":".join(map(str, one.getsockname()))
+                if address in self.brokers.split(","):
+                    one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # Its connections inherit that.
+                    listeners.add(address)
+        assert len(listeners) == 3
 
     def do(self, name, *arguments):
         assert getattr(self.library, f"rd_kafka_mock_{name}")(self.cluster, *arguments) == 0
