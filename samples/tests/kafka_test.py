@@ -249,7 +249,7 @@ def test_kills(lab):
 
 def test_trouble_in_kafka(lab):
     lab.kill("bills")
-    lab.write(20, 1000)
+    lab.write(10, 1000)  # One bill for each meter, because a refusal may change their order.
     lab.await_totals()
     confirmed = lab.confirmed()
     lab.kafka.refuse_next_write(29)  # TOPIC_AUTHORIZATION_FAILED
