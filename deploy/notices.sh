@@ -8,7 +8,7 @@ cat "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../LICENSE"
 mapfile -t shared < <(ldd "$@" 2>/dev/null | awk '$2 == "=>" { print "*/" $1 }' |
   xargs -r dpkg --search | cut -d : -f 1 | sort -u)
 for package in "${shared[@]}" ca-certificates tzdata libc6 libstdc++6 zlib1g-dev \
-  lib{absl,bsd,bz2,capnp,edit,lz4,md,ncurses,rocksdb,snappy,sqlite3,ssl,tomlplusplus,uv1,xxhash,zstd}-dev; do
+  lib{absl,bsd,bz2,capnp,csv,edit,lz4,md,ncurses,rocksdb,snappy,sqlite3,ssl,tomlplusplus,uv1,xxhash,zstd}-dev; do
   printf '\n==> %s <==\n' "$package"
   cat "/usr/share/doc/$package/copyright" || echo "notices.sh: add the licence of $package yourself" >&2
 done

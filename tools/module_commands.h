@@ -61,6 +61,7 @@ struct ModuleCommands {
 // Each of these is defined in the folder command/ of its module.
 void AddArchiveCommands(ModuleCommands& modules);
 void AddComputeCommands(ModuleCommands& modules);
+void AddImportCommands(ModuleCommands& modules);
 void AddRemindersCommands(ModuleCommands& modules);
 void AddSqlCommands(ModuleCommands& modules);  // After those that add judges and archives.
 void AddTransactionsCommands(ModuleCommands& modules);

@@ -59,7 +59,8 @@ constexpr OptionalCommand kOptionalCommands[] = {
     {"run", "compute"},         {"keep-node", "compute"},    {"run-node", "compute"},
     {"files", "compute"},       {"compensate", "workflows"}, {"actors workflows", "workflows"},
     {"workflows", "workflows"}, {"markers", "workflows"},    {"sql", "sql"},
-    {"changes", "sql"},         {"archive", "archive"},      {"history", "archive"}};
+    {"changes", "sql"},         {"archive", "archive"},      {"history", "archive"},
+    {"import", "import"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -82,6 +83,7 @@ constexpr const char* kCommands = R"(
                            counts them
 {actors workflows}
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
+{import}
 {sql}
 {changes}
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
@@ -328,6 +330,9 @@ std::string ExitCodesOf(const std::string& command) {
       calls ? "; 3 the cluster is overloaded or too slow, so try again later;\n4 no node can be "
               "reached; 5 there is no such type or method"
       : command == "restore" ? "; 3 the actors are restored, but blobs are missing"
+      : command == "import"
+          ? "; 3 some rows are rejected, and all others are imported;\n4 it is not known whether "
+            "some rows ran"
       : command == "status"
           ? "; 3 something is badly wrong, as when writes are refused, actors cannot be\n"
             "called or many calls fail. With --json, see `grade` instead"
@@ -400,6 +405,9 @@ ModuleCommands CommandsOfBuiltModules() {
 #endif
 #ifdef TROUPE_HAS_COMPUTE
   AddComputeCommands(modules);
+#endif
+#ifdef TROUPE_HAS_IMPORT
+  AddImportCommands(modules);
 #endif
 #ifdef TROUPE_HAS_REMINDERS
   AddRemindersCommands(modules);

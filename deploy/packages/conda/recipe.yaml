@@ -10,11 +10,12 @@ source:
 
 build:
   number: 0
+  # The module `import` is left out, because it needs libcsv, which is not among the packages below.
   script:
     - >-
       cmake -B build -G Ninja $CMAKE_ARGS -D CMAKE_INSTALL_PREFIX=$PREFIX -D CMAKE_INSTALL_LIBDIR=lib
       -D CMAKE_BUILD_TYPE=Release -D "CMAKE_CXX_FLAGS_RELEASE=-O2 -DNDEBUG" -D TROUPE_TESTS=OFF
-      -D MOLD=OFF -D CCACHE=OFF
+      -D MOLD=OFF -D CCACHE=OFF -D "TROUPE_MODULES=all;archive;compute;sql;testing"
     - cmake --build build --parallel $CPU_COUNT
     - cmake --install build --component troupe --strip
 

@@ -26,7 +26,7 @@ needs() {
 package troupe-tools
 has bin/troupe{,-postgres} share/man/man1/troupe.1.gz share/bash-completion/completions/troupe \
   share/zsh/vendor-completions/_troupe share/doc/troupe-tools/copyright
-needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6 libsqlite3-0 libedit2 libpq5
+needs 'libcapnp-[0-9.]+' 'libuv1(t64)?' libc6 libcsv3 libsqlite3-0 libedit2 libpq5
 
 package libtroupe-dev
 has bin/capnpc-troupe lib/libtroupe_{runtime,rpc,membership,actors,sim,testing}.a \
