@@ -15,7 +15,7 @@ namespace troupe {
 namespace {
 
 constexpr int kSqlCacheKib = 64 << 10;  // Sorting takes as much again, and then uses files.
-constexpr int kSqlBusyMs = 2000;        // For another program that writes to the same file.
+constexpr int kSqlBusyMs = 10'000;  // For another program that writes to the file, or recovers it.
 
 [[noreturn]] void ThrowSqlError(sqlite3* connection) {
   const char* const path = sqlite3_db_filename(connection, "main");
@@ -158,9 +158,9 @@ SqlDatabase::SqlDatabase(const std::string& path) : connection_(nullptr, sqlite3
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr);
   sqlite3_create_collation(opened, kTimeCollation, SQLITE_UTF8, nullptr, CompareSqlTimes);
+  sqlite3_busy_timeout(opened, kSqlBusyMs);  // Each statement takes a lock, also a pragma.
   Run(absl::StrCat("pragma cache_size = -", kSqlCacheKib));
   if (path.empty()) return;
-  sqlite3_busy_timeout(opened, kSqlBusyMs);
   Run("pragma journal_mode = wal");
   Run("pragma synchronous = normal");  // A loss of power may undo the last transactions, but whole.
   Run(absl::StrCat("pragma journal_size_limit = ", kSqlCacheKib << 10));

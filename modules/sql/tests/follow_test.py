@@ -189,6 +189,13 @@ def test_kills():
             kill(name)
             start(name)
         await_present()
+    kill("sqlite")
+    # After a kill, a reader may be recovering the file just when the follower starts.
+    with closing(sqlite3.connect(work / "copy.db", timeout=LIMIT)) as other:
+        other.executescript("pragma locking_mode = exclusive; begin exclusive; commit")
+        start("sqlite")
+        time.sleep(0.5)
+    await_present()
     for name in "postgres", "sqlite":
         assert "copying all rows" not in log_of(name), name
 
