@@ -37,7 +37,7 @@ _troupe() {
       --nodes | --cluster | --certs) access+=("${all[i]}" "${all[i + 1]}"); ((++i)) ;;
       --token | --timeout | --replicas | --where | --after | --limit | --status | --from | --since | --until) ((++i)) ;;
       --key | --map | --ignore | --default | --pad | --as-is | --encoding | --separator | --decimal | --dates) ((++i)) ;;
-      --time-zone | --calls | --dir | --resend | --assume-ran | --again) ((++i)) ;;
+      --time-zone | --duration-unit | --calls | --dir | --resend | --assume-ran | --again) ((++i)) ;;
       -*) ;;
       *) words+=("${all[i]}") ;;
     esac

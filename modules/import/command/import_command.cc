@@ -165,6 +165,12 @@ void AddSpellingFlags(Flags& flags, RowFileOptions& file, RowCallOptions& option
               options.time_format = absl::StrContains(value, '%') ? value : "";
               return value == "day-first" || value == "month-first" || !options.time_format.empty();
             });
+  flags.Add({"duration-unit", "UNIT", "", "ms, s, m or h",
+             "The unit of durations that are only numbers."},
+            [&options](const std::string& value) {
+              return std::ranges::all_of(value, absl::ascii_isalpha) &&
+                     absl::ParseDuration("1" + value, &options.duration_unit.emplace());
+            });
   flags.Add({"time-zone", "ZONE", "", "a zone such as UTC or Europe/Berlin",
              "The zone of dates and times that have no offset."},
             [&options](const std::string& value) {
@@ -578,10 +584,9 @@ class ImportRun {
       });
     }
     if (original.empty() || newest.name() == request_.again) return;
-    Throw(Failed(absl::StrCat("this file begins with rows that ", DescribeImport(newest),
-                              " has sent from ", original,
-                              ". If it is that file, fixed, rename it to ", original, "; ",
-                              AdviceToBeginAgain(newest))));
+    Throw(Failed(absl::StrCat(
+        "this file begins with rows that ", DescribeImport(newest), " has sent from ", original,
+        ". If it is that file, fixed, rename it to ", original, "; ", AdviceToBeginAgain(newest))));
   }
 
   bool HasFirstRowsOf(ImportRecord& other) const {
@@ -605,12 +610,13 @@ class ImportRun {
     record_->Commit();
     RemoveRejected();
 
-    auto interrupted = connection_.machine->OnSignal({SIGINT, SIGTERM, SIGHUP})
-                           .then([this, &sender](int) {
-                             Say("waiting for the open calls; a second signal ends the command at once");
-                             sender.Stop("interrupted by a signal");
-                           })
-                           .eagerlyEvaluate(nullptr);
+    auto interrupted =
+        connection_.machine->OnSignal({SIGINT, SIGTERM, SIGHUP})
+            .then([this, &sender](int) {
+              Say("waiting for the open calls; a second signal ends the command at once");
+              sender.Stop("interrupted by a signal");
+            })
+            .eagerlyEvaluate(nullptr);
     sender.on_answer = [this](RowState state) {
       --waiting_;
       ++(state == RowState::kImported ? imported_ : rejected_);
@@ -634,8 +640,9 @@ class ImportRun {
 
   void ShowProgress(const std::string& trouble) {
     const uint64_t done = head_.rows - waiting_;
-    progress_.Set(absl::StrCat(done, " of ", head_.rows, " rows, ", rejected_, " rejected", trouble),
-                  done, head_.rows);
+    progress_.Set(
+        absl::StrCat(done, " of ", head_.rows, " rows, ", rejected_, " rejected", trouble), done,
+        head_.rows);
   }
 
   // Applies --resend and --assume-ran to a row whose outcome cannot be learnt.

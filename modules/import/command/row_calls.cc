@@ -80,6 +80,17 @@ auto MeaningOfCell(Read read, std::optional<Convention> chosen, std::optional<Co
   return usual ? read(*usual) : std::nullopt;
 }
 
+// Checks a cell for a list, a map, a struct or a Void. It must not contain a `hidden` secret.
+absl::StatusOr<std::string> AsJson(capnp::Type type, const std::string& text,
+                                   const std::string& hidden) {
+  if (type.isVoid() && ReadSpelledTruth(text) == true)
+    return "null";  // It chooses a union's member.
+  if (!hidden.empty() && absl::StrContains(text, hidden))
+    return BadCell("expected the secret, which was not exported");
+  if (JsonDocument(text).ok()) return text;
+  return BadCell(R"(expected JSON, such as ["a", "b"] or {"a": 1})");
+}
+
 std::string AdviceToKeep(const std::string& column) {
   return "; if it is meant so, add --as-is " + QuoteForShell(column);
 }
@@ -374,7 +385,7 @@ void RowCalls::SurveyCell(Column& column, const RowCell& cell, uint64_t line) co
     ++column.cells_by_width[cell.text.size()];
   }
   const Kind kind = column.param == nullptr ? Kind::kText : column.param->kind;
-  const bool is_number = kind == Kind::kInteger || kind == Kind::kFloat;
+  const bool is_number = kind == Kind::kInteger || kind == Kind::kFloat || kind == Kind::kDuration;
   if (is_number ? options_.decimals || HasOnlyDigits(cell.text) : kind != Kind::kTime) return;
   const std::string text = PlainSpelling(WithoutFormulaGuard(cell.text));
   const auto see = [&](Sighting& first) {
@@ -601,14 +612,14 @@ absl::StatusOr<std::string> RowCalls::JsonOf(const Param& param, const Column& c
       json = TimeOf(column, text);
       break;
     case Kind::kDuration:
-      return QuotedJson(DurationWithUnits(text));
+      json = DurationOf(column, text);
+      break;
     case Kind::kRef: {
       auto name = TextOf(column, cell);
       return name.ok() ? QuotedJson(RefOf(param, *name)) : name;
     }
     default:
-      if (JsonDocument(cell.text).ok()) return cell.text;
-      json = BadCell(R"(expected JSON, such as ["a", "b"] or {"a": 1})");
+      json = AsJson(param.type, cell.text, column.is_as_is ? "" : QuotedJson(kHiddenSecret));
   }
   if (json.ok() || param.is_secret) return json;
   return BadCell(absl::StrCat(json.status().message(), ", got ", ShownCell(cell.text)));
@@ -670,6 +681,17 @@ absl::StatusOr<std::string> RowCalls::TimeOf(const Column& column, const std::st
     time = there.pre + (time - absl::FromCivil(civil, absl::UTCTimeZone()));
   }
   return QuotedJson(FormatSpan(ValueForm::kTime, time - absl::UnixEpoch()));
+}
+
+absl::StatusOr<std::string> RowCalls::DurationOf(const Column& column,
+                                                 const std::string& text) const {
+  const auto number = NumberOf(Kind::kFloat, column, text);
+  double count = 0;
+  if (!number.ok() || !absl::SimpleAtod(*number, &count))
+    return QuotedJson(DurationWithUnits(text));
+  if (!options_.duration_unit)
+    return BadCell("expected a unit, or a flag such as --duration-unit s");
+  return QuotedJson(FormatSpan(ValueForm::kDuration, count * *options_.duration_unit));
 }
 
 // If the schema names the type of a ref, its key is enough.

@@ -43,6 +43,7 @@ struct RowCallOptions {
   std::optional<Convention> decimals, dates;
   std::string time_format;
   std::optional<absl::TimeZone> zone;
+  std::optional<absl::Duration> duration_unit;
 };
 
 struct RowCall {
@@ -137,6 +138,7 @@ class RowCalls {
                                      const RowCell& cell) const;
   absl::StatusOr<std::string> NumberOf(Kind kind, const Column& column, std::string text) const;
   absl::StatusOr<std::string> TimeOf(const Column& column, const std::string& text) const;
+  absl::StatusOr<std::string> DurationOf(const Column& column, const std::string& text) const;
   std::string RefOf(const Param& param, const std::string& text) const;
   std::optional<SpelledTime> ReadTime(const std::string& text, Convention convention) const;
 

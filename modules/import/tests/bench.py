@@ -19,7 +19,7 @@ def time_import(cluster: Cluster, rows: int, flags: list[str]) -> str:
     seconds = time.monotonic() - began
     assert status == 0, process.communicate()[0]
     if "--dry-run" not in flags:
-        assert json.loads(cluster.run("sql", "--json", "select sum(balance) n from Account")) == {"n": 7 * rows}
+        assert json.loads(cluster.sql("--json", "select sum(balance) n from Account")) == {"n": 7 * rows}
     return (f"{seconds:.1f} s, {rows / seconds:,.0f} rows/s; the command took {usage.ru_utime + usage.ru_stime:.1f} s "
             f"of processor time and {usage.ru_maxrss // 1024} MiB")
 
@@ -43,7 +43,8 @@ def time_postgres(folder: Path) -> str:
     try:
         began = time.monotonic()
         run("psql", "-X", f"postgres://postgres@127.0.0.1:{port}/postgres", "-v", "ON_ERROR_STOP=1", "-c",
-            "create table account (key text primary key, amount bigint)", "-c", "\\copy account from rows.csv csv header")
+            "create table account (key text primary key, amount bigint)",
+            "-c", "\\copy account from rows.csv csv header")
         return f"{time.monotonic() - began:.1f} s"
     finally:
         run("pg_ctl", "stop", "-D", str(data), "-m", "immediate")

@@ -6,13 +6,13 @@ A file as people and spreadsheets save it gives the calls of a clean one, or a m
 import csv
 import io
 import json
-import subprocess
 import sys
 
 from import_cluster import Cluster, run_tests, started
 
 HEADER = ["key", "fullName", "cents", "share", "isActive", "plan", "joined", "tags", "address.zip", "address.city"]
-ROWS = [["ann", "Zoë \"Z\", Jr.", "1234567", "1234.5", "true", "free", "2027-03-04T00:00:00Z", '["a"]', "01234", "Köln"],
+ROWS = [["ann", "Zoë \"Z\", Jr.", "1234567", "1234.5", "true", "free", "2027-03-04T00:00:00Z", '["a"]', "01234",
+         "Köln"],
         ["bob", "Bob\nBrown", "-1200", "0.25", "false", "payAsYouGo", "2027-01-25T14:30:00Z", "", "99999", "Oslo"]]
 UNSET = {"note": None, "pause": "30s", "friend": None, "serial": 1, "pin": "<secret>"}
 CALLS = {"ann": {"fullName": "Zoë \"Z\", Jr.", "cents": 1234567, "share": 1234.5, "isActive": True, "plan": "free",
@@ -52,7 +52,8 @@ def test_the_same_calls(cluster: Cluster) -> None:
     files: list[tuple[str | bytes, list[str]]] = [(content, []) for content in [
         CLEAN, CLEAN.rstrip(), CLEAN.replace("\n", "\r\n"), CLEAN.replace("\n", "\r"),
         *(table([HEADER, *ROWS], separator) for separator in ";\t|"), "sep=:\n" + table([HEADER, *ROWS], ":"),
-        table([HEADER, *ROWS], quoting=csv.QUOTE_ALL), table([words, *ROWS]), table([row[::-1] for row in [HEADER, *ROWS]]),
+        table([HEADER, *ROWS], quoting=csv.QUOTE_ALL), table([words, *ROWS]),
+        table([row[::-1] for row in [HEADER, *ROWS]]),
         table([["Customers; as of today"], [], ["key", "see below"], HEADER, [""] * 10, ROWS[0], [], ROWS[1], [" "]]),
         table([HEADER, *(row + [""] for row in ROWS)]), table([HEADER + ["", ""], *ROWS]),
         table([["", *row, ""] for row in [HEADER, *ROWS]]),
@@ -92,12 +93,15 @@ def test_refused_files(cluster: Cluster) -> None:
         ("", "is empty"), (b"PK\x03\x04 and so on", "is a workbook (.xlsx"), (CLEAN.encode("utf-16-le"), "utf-16le"),
         (CLEAN.encode("cp1252"), "as line 2 shows"), (CLEAN.encode("utf-16")[:-1], "is not valid UTF-16LE in line 4"),
         (json.dumps([CALLS]), "jq -c '.[]'"), (json.dumps(CALLS, indent=1), "jq -c ."),
-        (CLEAN.replace("cents", "cnets"), '"cnets" (the nearest is cents): add --map COLUMN=PARAMETER, or --ignore cnets'),
+        (CLEAN.replace("cents", "cnets"),
+         '"cnets" (the nearest is cents): add --map COLUMN=PARAMETER, or --ignore cnets'),
         (CLEAN.replace("key", "id"), 'no column "key" for the actors\' keys'), (table(ROWS), "--key COLUMN"),
         (table([row[:-1] for row in [HEADER, *ROWS]]), "no column for twin.address.city"),
-        (with_column("Cents", "1", "2"), "both stand for twin.cents"), (with_column("address", "{}", "{}"), "for all of"),
+        (with_column("Cents", "1", "2"), "both stand for twin.cents"),
+        (with_column("address", "{}", "{}"), "for all of"),
         ("".join(OBJECTS).replace("cents", "cent"), "the nearest is cents"),
-        (with_column("share", "1.234", "7"), '"1.234" in line 2 has two meanings, and no other cell decides: add --decimal'),
+        (with_column("share", "1.234", "7"),
+         '"1.234" in line 2 has two meanings, and no other cell decides: add --decimal'),
         (with_column("joined", "03/04/2027 0:00Z", "2027-01-01T00:00:00Z"), "--dates day-first"),
         (with_column("joined", "2027-03-04", "2027-03-05"), "has no offset from UTC: add --time-zone"),
         (table([HEADER, *([*ROWS[0][:3], share, *ROWS[0][4:]] for share in ["1.5", "1,5", "1,234"])]),
@@ -158,14 +162,16 @@ def test_a_bad_row_loses_no_other(cluster: Cluster) -> None:
 
 
 def test_the_output_of_sql_imports_again(cluster: Cluster) -> None:
-    states = {"sql/=a?b#%": {**CALLS["ann"], "fullName": " =1+1", "note": "", "pause": "-5s", "friend": "Twin/ann"},
+    states = {"sql/=a?b#%": {**CALLS["ann"], "fullName": " =1+1", "note": "", "pause": "-5.100s", "friend": "Twin/ann"},
               "sql/b": {**CALLS["bob"], "fullName": "a\r\nb", "share": 1e-9, "serial": str(2**64 - 1)}}
     for key, state in states.items():
         cluster.run("call", f"Twin/{key}", "put", json.dumps({"twin": {**state, "pin": 1}}))
-    cluster.write("sql.csv", subprocess.check_output(
-        [cluster.troupe, "sql", "--csv", "select * from Twin where key like 'sql/%'", *cluster.access]))
-    cluster.run("import", "sql.csv", "Twin", "put", "--dry-run", code=3, says='column "pin"')
-    cluster.run("import", "sql.csv", "Twin", "put", "--ignore", "pin", "--key", "copy/{key}", says="imported 2 rows")
+    cluster.write("sql.csv", cluster.sql("--csv", "select * from Twin where key like 'sql/%'"))
+    command = ["import", "sql.csv", "Twin", "put", *UTC]
+    cluster.run(*command, "--dry-run", code=3, says="--duration-unit s")
+    command += ["--duration-unit", "s"]
+    cluster.run(*command, "--dry-run", code=3, says='column "pin"')
+    cluster.run(*command, "--ignore", "pin", "--key", "copy/{key}", says="imported 2 rows")
     for key, state in states.items():
         assert json.loads(cluster.run("state", f"Twin/copy/{key}")) == state
 

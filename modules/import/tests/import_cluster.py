@@ -67,6 +67,9 @@ class Cluster:
         assert process.returncode == code and says in output, (arguments, process.returncode, says, output[-3000:])
         return output
 
+    def sql(self, *arguments: str) -> bytes:
+        return subprocess.check_output([self.troupe, "sql", *arguments, *self.access], timeout=LIMIT)
+
     def write(self, name: str, content: str | bytes) -> str:
         (self.folder / name).write_bytes(content.encode() if isinstance(content, str) else content)
         return name

@@ -25,8 +25,8 @@ def deposits(cluster: Cluster, name: str, rows: list[tuple[str, object]]) -> lis
 
 
 def balances(cluster: Cluster, prefix: str) -> dict[str, int]:
-    lines = cluster.run("sql", "--json", f"select key, balance from Account where key like '{prefix}%'").splitlines()
-    return {row["key"]: row["balance"] for row in map(json.loads, lines)}
+    rows = map(json.loads, cluster.sql("--json", f"select * from Account where key like '{prefix}%'").splitlines())
+    return {row["key"]: row["balance"] for row in rows}
 
 
 def count(cluster: Cluster, name: str, state: int) -> int:
@@ -86,14 +86,17 @@ def test_kills(cluster: Cluster) -> None:
 def test_a_late_run_guesses_nothing(cluster: Cluster) -> None:
     command = [*deposits(cluster, "late.csv", [(f"late{i + 2}", 5) for i in range(5000)]), "--calls", "50"]
     kill_with_open_rows(cluster, command)
-    # The record now says that the import began a day earlier.
+    # A day passes: no call is under way any more, and the record says that the import began so long ago.
+    cluster.kill(0, 1, 2)
+    cluster.start(0, 1, 2)
     with (cluster.folder / "late.csv.Account-deposit.import").open("r+b") as record:
         record.seek(64)
         record.write(struct.pack("<q", int((time.time() - 86400) * 1e6)))
     report = json.loads(cluster.run(*command, "--json", code=4, says="may have run: Account/late").splitlines()[-1])
     lines = report["unknownLines"]
     assert len(lines) == count(cluster, "late.csv", OPEN) > 0 and report["imported"] == 0
-    ran = [str(line) for line in lines if cluster.run("call", f"Account/late{line}", "balance") != '{"balance":0}\n']
+    found = balances(cluster, "late")
+    ran = [str(line) for line in lines if f"late{line}" in found]
     cluster.run(*command, "--resend", "all", "--assume-ran", "all", code=4)
     cluster.run(*command, "--resend", "all", "--assume-ran", ",".join(["0", *ran]))
     assert balances(cluster, "late") == {f"late{i + 2}": 5 for i in range(5000)}
@@ -106,7 +109,8 @@ def test_order(cluster: Cluster) -> None:
     command = ["import", "pay.csv", "Account", "transfer"]
     cluster.run(*command, code=3, says="imported 600 rows; 300 rows rejected")
     rejected = cluster.read("pay.Account-transfer.rejected.csv")
-    assert rejected.splitlines()[1:] == [f'"line {3 * i + 3}: Overdrawn(missing = 1)",order{i},sink,5' for i in range(300)]
+    assert rejected.splitlines()[1:] == [
+        f'"line {3 * i + 3}: Overdrawn(missing = 1)",order{i},sink,5' for i in range(300)]
     # A rejected row may have had effects, so it is not sent again while it stays as it is.
     cluster.run("call", "Account/order0", "deposit", '{"amount": 5}')
     cluster.write("pay.csv", cluster.read("pay.csv") + "order0,sink,1\n")
