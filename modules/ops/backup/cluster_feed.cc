@@ -114,7 +114,9 @@ kj::Promise<Payload> ClusterFeed::Ask(ShardId shard, std::span<const ShardId> pl
     return kj::Promise<Payload>(Disconnected(absl::StrCat(
         "the primary of shard ", shard, " has not answered within ", absl::FormatDuration(limit))));
   });
-  return calls_->Call(shard, kFeedMethod, Payload::Of(message), {.deadline = 2 * limit})
+  // The call has the usual deadline. With one as short as a hold, a node whose clock has run ahead
+  // of this one would take each request for late, as long as the link lasts.
+  return calls_->Call(shard, kFeedMethod, Payload::Of(message))
       .then([this](Payload&& answer) {
         if (FeedAnswerIn(answer).root.getGeneration() != generation_)
           Throw(Disconnected("the cluster has been recovered from one of its nodes"));

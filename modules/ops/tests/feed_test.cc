@@ -221,6 +221,14 @@ TEST_P(FeedTest, ScansNothingInARollingRestart) {
   }
 }
 
+TEST_P(FeedTest, MakesPointsAlthoughItsClockFallsBehind) {
+  Begin(Options());
+  cluster_->world().SetClockRate("archiver", 0.96);
+  Follow();
+  cluster_->Run(absl::Seconds(20));
+  EXPECT_GE(PointsWithin(absl::Seconds(10)), 8);
+}
+
 TEST_P(FeedTest, MakesPointsWhileShardsKeepMoving) {
   Begin({.seed = GetParam(), .config = {.shards = 256}});
   Follow();
