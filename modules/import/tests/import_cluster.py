@@ -68,7 +68,8 @@ class Cluster:
         return output
 
     def sql(self, *arguments: str) -> bytes:
-        return subprocess.check_output([self.troupe, "sql", *arguments, *self.access], timeout=LIMIT)
+        return subprocess.check_output([self.troupe, "sql", "--hold-ms", "5000", *arguments, *self.access],
+                                       timeout=LIMIT)
 
     def write(self, name: str, content: str | bytes) -> str:
         (self.folder / name).write_bytes(content.encode() if isinstance(content, str) else content)

@@ -163,7 +163,7 @@ def test_another_cluster(cluster: Cluster) -> None:
     with started(TROUPE, BANK, 1, *FLAGS, "--certs", str(certs / "node")) as other:
         other.access += ["--certs", str(certs / "client")]
         other.run(*command, "--again", name_in(other.run(*command, code=1, says="went to another cluster")))
-        other.run("backup", "backup")
+        other.run("backup", "backup", "--hold-ms", "5000")
         other.run("actors", "rm", "Account/r")
         other.run("restore", "backup")
         other.run(*command, code=1, says="has lost or restored actors since")
