@@ -63,8 +63,9 @@ class RowSender final : private kj::TaskSet::ErrorHandler {
   void Stop(const std::string& why);
 
   std::function<void(RowState)> on_answer = [](RowState) {};  // kImported or kRejected.
-  std::function<void(const std::string&)> on_trouble = [](const std::string&) {};  // Before a retry.
-  const std::string& stopped() const { return stopped_; }     // Why, or empty.
+  std::function<void(const std::string&)> on_trouble = [](const std::string&) {
+  };                                                       // Before a retry.
+  const std::string& stopped() const { return stopped_; }  // Why, or empty.
   std::vector<RowToSend> TakeUnknown() { return std::exchange(unknown_, {}); }
 
  private:
