@@ -66,7 +66,8 @@ bool AppendJson(const JsonValue& value, std::string& out) {
   out += '[';
   const char* separator = "";
   for (const JsonValue& item : value.items()) {
-    if (!AppendJson(item, out += std::exchange(separator, ","))) return false;
+    out += std::exchange(separator, ",");
+    if (!AppendJson(item, out)) return false;
   }
   out += ']';
   return true;

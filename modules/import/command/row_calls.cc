@@ -388,8 +388,9 @@ void RowCalls::SurveyCell(Column& column, const RowCell& cell, uint64_t line) co
   const bool is_number = kind == Kind::kInteger || kind == Kind::kFloat || kind == Kind::kDuration;
   if (is_number ? options_.decimals || HasOnlyDigits(cell.text) : kind != Kind::kTime) return;
   const std::string text = PlainSpelling(WithoutFormulaGuard(cell.text));
+  const std::string shown = column.param->is_secret ? kHiddenSecret : text;
   const auto see = [&](Sighting& first) {
-    if (first.line == 0) first = {line, column.param->is_secret ? kHiddenSecret : text};
+    if (first.line == 0) first = {line, shown};
   };
   const auto compare = [&](const auto& american, const auto& european) {
     if (american.has_value() != european.has_value()) see(column.proofs.at(american ? 0 : 1));
