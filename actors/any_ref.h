@@ -73,6 +73,7 @@ class AnyRef {
   AnyRef With(std::optional<absl::Duration> deadline) const;
   AnyRef With(std::string_view key, std::string_view value) const;
   AnyRef WithKey(std::string_view idempotency_key) const;
+  AnyRef ToActor(std::string key) const;  // Keeps the type, the caller and the options.
   std::string ToString(const char* interface) const;
 
  private:

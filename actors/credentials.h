@@ -31,8 +31,7 @@ inline constexpr char kUserClaims[] = "troupe-claims";
 // The key of the entry with a hash of the issuer of a user's token. Two issuers may give the same
 // name to different people, who must not share their idempotency keys.
 inline constexpr char kUserIssuer[] = "troupe-issuer";
-// The keys of the entries with the results of Authorizer::NameOf() and StorageQuotaOf(). Only calls
-// with an idempotency key have the first.
+// The keys of the entries with the results of Authorizer::NameOf() and StorageQuotaOf().
 inline constexpr char kPrincipalName[] = "troupe-principal";
 inline constexpr char kStorageQuota[] = "troupe-storage-quota";
 // This entry says that the user or client has made the running call itself, and not through another

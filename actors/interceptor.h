@@ -13,8 +13,9 @@
 // and has already called other actors, another node runs the call again. That node does not call
 // Before() again, but uses the metadata that Before() has set on the first node.
 //
-// Interceptors also see each part of a query (modules/queries), as a call of the method
-// "Account.$list" with a key that means nothing, and an erasure as one of "Account.$erase".
+// Interceptors also see each part of a query and each lookup in an index (modules/queries), as a
+// call of the method "Account.$list" with a key that means nothing. An erasure is a call of
+// "Account.$erase", and a patch of the state one of "Account.$patch".
 //
 // Threads: both methods run on the event loop of the actor's worker, and must not block. Several
 // event loops may use the same interceptor at once. If there are several interceptors, the one that

@@ -33,6 +33,19 @@ struct ActorOptions {
   # begins again each time that it has been removed from memory.
 }
 
+annotation index @0xd3b8e61f7a4c902d (struct) :IndexOptions;
+# On the struct of an actor's state, lets callers find the actors by the values of some fields:
+#
+#   struct PurchaseState $Troupe.index(by = "restaurant, status", order = "placedAt") { ... }
+#
+# A struct may have several. See docs/guide/indexes.md.
+
+struct IndexOptions {
+  by @0 :Text;     # The fields whose values a lookup names, separated by commas. May be empty.
+  order @1 :Text;  # The field by which the actors are sorted. Without one, their keys sort them.
+  name @2 :Text;   # By default, it follows from the fields: "byRestaurantAndStatus".
+}
+
 annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 # A readOnly method does not change the actor. Several calls of readOnly methods may run at the same
 # time. These calls are answered without replication, and leave no trace, so a retry may run

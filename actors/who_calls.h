@@ -29,9 +29,14 @@ struct CallerInfo {
   // may share an address, so use it for limits and logs, and not for rights.
   std::string address;
   std::string certificate;  // The name in the certificate of a client of the cluster.
+  // The name that the permissions of the cluster give to that client's token or certificate.
+  std::string principal;
   // True if that user or client has made this very call, false if an actor has.
   bool is_direct = false;
 
+  // Returns the first of `user`, `principal` and `certificate` that is not empty. It suits a record
+  // of who has done something. For rights, compare one of the three, because their names may clash.
+  const std::string& name() const;
   bool HasClaim(std::string_view name, std::string_view value) const;
 };
 

@@ -55,6 +55,8 @@ enum class ErrorCode : uint16_t {
   kEnded = 14,      // An operator or an erasure has ended the call. Its effects so far stay.
   kOverStorageQuota = 15,  // The caller has stored more than its share. The call had no effect.
   kHeld = 16,  // The call did not run, because the cluster is restored, but not released yet.
+  kIndexIncomplete = 17,  // The index does not have all actors yet.
+  kStateChanged = 18,     // A patch was made for another version of the state, and had no effect.
 };
 
 // The base class kj::Exception lets an Error pass through Cap'n Proto's promises unchanged. Its

@@ -57,6 +57,12 @@ class RecordReader {
       std::string_view begin, std::string_view end,
       const std::function<void(std::string_view key, std::string_view value)>& show,
       size_t bytes_max = SIZE_MAX) = 0;
+  // Like Scan(), but begins with the last record. A RecordStore can do that, but not its snapshots.
+  using Show = std::function<void(std::string_view key, std::string_view value)>;
+  virtual absl::Status ScanBackwards(std::string_view /*begin*/, std::string_view /*end*/,
+                                     const Show&, size_t /*bytes_max*/) {
+    return absl::UnimplementedError("these records can only be read forwards");
+  }
 };
 
 enum class DiskRoom : uint8_t {

@@ -794,6 +794,32 @@ bool Activation::Erase() {
   return had_state;
 }
 
+// Like an erasure, this needs no working object, so it also helps an actor whose OnActivate()
+// fails.
+void Activation::ReplaceState(Row state) {
+  if (replay_.pending()) {
+    Throw(Failed(absl::StrCat(replay_.Name(),
+                              " waits for its replay, which needs the state as it "
+                              "is: see `troupe runs`")));
+  }
+  if (const std::string why = object_.WhyTooNew(); !why.empty()) Throw(Failed(why));
+  DropObject();
+  Row before = kept_.state.bytes();
+  kept_.state.Set(std::move(state));
+  // If the trial has crashed a node, the retry of the call must not crash the next one.
+  if (!self_.worker.quarantine().Concerns(self_.id)) {
+    std::string why;
+    KJ_IF_MAYBE (e, object_.Make(context_, origins_.OfTurns(), why)) why = Words(*e);
+    object_.Drop();
+    if (!why.empty()) {
+      kept_.state.Set(std::move(before));
+      Throw(Failed(absl::StrCat(self_.Name(), " cannot load the new state: ", why)));
+    }
+  }
+  kept_.state_changed = true;
+  kept_.MarkDirty();
+}
+
 void Activation::NoteUse() {
   if (!leaving()) kept_.UpdateLastUse();
 }

@@ -272,6 +272,7 @@ class Activation final : private ActorTurns,
   // Implements ActorParts::Owner.
   void OnRollBack() override;
   bool Erase() override;
+  void ReplaceState(Row state) override;
   // Implements TurnSlice::Waiter and kj::TaskSet::ErrorHandler.
   void OnSlice() override;
   void taskFailed(kj::Exception&& exception) override { self_.OnBug(kj::mv(exception)); }

@@ -110,6 +110,12 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
   });
 }
 
+std::string ActorObject::WhyTooNew() const {
+  if (kept_.state.empty()) return "";
+  IncomingMessage state(Payload::Own(CopyWords(*kept_.state.bytes())), {});
+  return WhyTooNew(state, self_.worker.unknown_fields.Of(self_.type, self_.worker.map()));
+}
+
 // Returns why this program would lose a part of `state` by saving it, or an empty string.
 std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const {
   if (unknown == nullptr && state.state_version() == 0) return "";

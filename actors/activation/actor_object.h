@@ -36,6 +36,7 @@ class ActorObject {
   // `why_too_new` to a text such as "its state has a value in ...".
   kj::Maybe<kj::Exception> Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                 std::string& why_too_new);
+  std::string WhyTooNew() const;  // Returns what Make() would set, for the saved state.
   // Called when OnActivate() has succeeded, or is not needed. The object is gone by then if
   // OnActivate() has erased the actor.
   void OnActivated() { ready_ = get() != nullptr; }

@@ -265,10 +265,18 @@ void ActorParts::RunFirst(Queue& queue) {
   calls.Answer(kj::mv(call), std::move(outcome), IsPassing(failure) ? kRunsAgain : kGetsThisAnswer);
 }
 
+// A call must wait for the running reads if it would destroy their object.
+bool ActorParts::WaitsForReads(const InboundCall& call) const {
+  if (kept.reads == 0) return false;
+  if (IsErase(call.header())) return erases();
+  return call.deadline() > self.Now() &&
+         self.worker.registry().framework_methods().Is(call.header().method_id,
+                                                       FrameworkMethod::kReplacesState);
+}
+
 void ActorParts::BetweenTurns() {
-  // An erasure must wait for running reads, because it destroys their object.
   while (kept.savepoint == nullptr && !self.stopped && !others_.empty() &&
-         (kept.reads == 0 || !IsErase(others_.front()->header()) || !erases()))
+         !WaitsForReads(*others_.front()))
     RunFirst(others_);
   ForEachDeep([this](DeepPart& part) {
     if (!self.stopped) part.BetweenTurns();

@@ -30,6 +30,7 @@ class ActorParts final : public ActorAccess {
    public:
     virtual void OnRollBack() = 0;  // The state has gone back to the savepoint.
     virtual bool Erase() = 0;       // Called between turns. Returns true if there was a state.
+    virtual void ReplaceState(Row state) = 0;
 
    protected:
     ~Owner() = default;
@@ -100,6 +101,11 @@ class ActorParts final : public ActorAccess {
   // do its work.
   void BetweenTurns();
 
+  // For a method with the flag kReplacesState. Gives the actor this encoded state, which its next
+  // object loads. Throws FAILED, and changes nothing, if a run waits for its replay, or if the
+  // actor cannot load the state.
+  void ReplaceState(Row state) { owner_.ReplaceState(std::move(state)); }
+
   // ---- Waking
   // Puts an entry into the mailbox for each part that is due. Returns false if none is.
   bool PutDueWakes(absl::Time wall_now);
@@ -154,6 +160,7 @@ class ActorParts final : public ActorAccess {
   WakeTime NextWakeOf(TableId table);
   bool UpdateAgenda();  // Returns true if the agenda has changed.
   void GiveUpTurn(TableId table);
+  bool WaitsForReads(const InboundCall& call) const;
   void RunFirst(Queue& queue);
   Payload Handle(InboundCall& call);
   void EndSavepoint();

@@ -454,7 +454,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
 
   StepKey key = TakeStep(target, interface_id, method_id, params, options);
   CallHeader header = HeaderOfTurn(target, interface_id, method_id, key.id, options);
-  if (!records() || !IsOrdered(header)) {
+  if (!records() || (!IsOrdered(header) && !options.is_read)) {
     header.only_reads = true;
     TryLocal(header);
     return Route(std::move(header), std::move(params), DeadlineOf(options, self_.Now(), nullptr));

@@ -13,7 +13,8 @@ FrameworkMethods::FrameworkMethods() {
   const FrameworkMethod of_core[] = {
       {kUnsuspendMethod, "a request to resume", kOpenToOperators},
       {kSchemaMethod, "a request for the schema", kOpenToClients | kTypeWide},
-      {kStateMethod, "a request for the state", kOpenToOperators},
+      {kStateMethod, "a request for the state", kOpenToOperators | kShowsState},
+      {kInspectMethod, "a request to show the actor", kOpenToOperators | kShowsState | kReadOnly},
       {kWaitersMethod, "a search for a cycle of calls", kReadOnly},
       {kRepairMethod, "a repair", kOpenToOperators},
   };

@@ -6,8 +6,9 @@
 // which module runs it. A node refuses a method that its table lacks.
 //
 // A method with a number below 256 is run by the shard of the called actor. It may run twice, and
-// in any order. A method with a higher number is run by a part of the called actor. Its number
-// contains further flags, because its sender needs them, too (calls/part_method.h).
+// in any order, unless a shard posts it as a one-way call. A method with a higher number is run by
+// a part of the called actor. Its number contains further flags, because its sender needs them, too
+// (calls/part_method.h).
 //
 // The Registry builds the table. After that, all event loops only read it.
 #pragma once
@@ -25,7 +26,8 @@ class Module;
 class Registry;
 
 struct FrameworkMethod {
-  // These apply to methods below 256. Without one of the first two, only nodes may call the method.
+  // All but the last apply to methods below 256. Without one of the first two, only nodes may call
+  // such a method.
   enum Flags : uint8_t {
     kOpenToOperators = 1 << 0,
     kOpenToClients = 1 << 1,  // The caller needs `right`.
@@ -33,6 +35,8 @@ struct FrameworkMethod {
     kReadOnly = 1 << 3,       // The shard admits the call whenever it admits reads.
     kWhileClosed = 1 << 4,    // The call runs although the shard is closed for a restore.
     kLargeParams = 1 << 5,    // The parameters may have kStoredBytesMax instead of kCallBytesMax.
+    kShowsState = 1 << 6,     // The caller needs Right::Kind::kState.
+    kReplacesState = 1 << 7,  // A part's method that calls ActorParts::ReplaceState().
   };
 
   uint16_t id = 0;

@@ -21,6 +21,7 @@
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -91,6 +92,10 @@ std::optional<Congestion::Place> FindCongestion(const ActorSelf& from, const Act
 }
 
 }  // namespace
+
+std::string VersionOfState(std::string_view state) {
+  return absl::StrCat(absl::Hex(HashedId(state).lo, absl::kZeroPad16));
+}
 
 KeptState::KeptState(ActorSelf& self) : self_(self) {}
 

@@ -25,6 +25,9 @@
 
 namespace troupe {
 
+// Returns the text by which an operator names the saved state that a patch is made for.
+std::string VersionOfState(std::string_view state);
+
 class KeptState final : public ChangedActor {
  public:
   explicit KeptState(ActorSelf& self);

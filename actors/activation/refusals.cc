@@ -173,6 +173,11 @@ CallRefusal ActorRefusals::CheckCallForPart(InboundCall& call) const {
   if (erasure) {  // Interceptors see it as a method of the actor.
     call.method = &self_.type.erase;
     if (auto refusal = RunInterceptors(call)) return refusal;
+  } else if (const auto right = self_.type.rights.find(header.method_id);
+             right != self_.type.rights.end() && !self_.type.interceptors->empty() &&
+             !call.hooked()) {
+    const UserCode code = self_.CodeFor(right->second.c_str());
+    if (auto refusal = Intercept(call, self_.type, code, self_.worker.node())) return refusal;
   }
   ActorParts& parts = self_.turns.Parts();
   const DeepPart* const part = parts.FindDeep(TableOf(header));

@@ -7,6 +7,7 @@
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/known_fields.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/schemas/state_index.h"
 #include "troupe/membership/map/outline.h"
 #include "troupe/rpc/status.h"
 
@@ -196,6 +197,12 @@ void TypeTable::Extend(NodeSelf& node, NodeExtensions& extensions) {
     type.extensions = &extensions;
     for (const auto& [number, method] : framework_methods_->all()) {
       if (method.right != nullptr) type.rights[number] = absl::StrCat(type.name, ".", method.right);
+    }
+    if (type.state && !IndexesOf(*type.state).empty() &&
+        framework_methods_->Find(kIndexMethod) == nullptr) {
+      Throw(Failed(absl::StrCat(type.name,
+                                " has $Troupe.index, but no module keeps its indexes: link "
+                                "troupe::all, or add the module for queries")));
     }
     if (!type.options.expire_after || framework_methods_->Find(kEraseMethod) != nullptr) continue;
     Throw(Failed(absl::StrCat(

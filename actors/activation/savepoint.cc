@@ -36,6 +36,16 @@ ActorId Savepoint::RowOfLetters(const ActorId& actor) {
   return RowId{actor, kHeldLetters}.Encode();
 }
 
+Row Savepoint::ReadFinal(absl::FunctionRef<Row(uint64_t id)> read, uint64_t id) {
+  const Row head = read(kSavepointHead);
+  if (head == nullptr) return read(id);
+  const MessageIn<wire::Savepoint> in(*head);
+  for (const uint64_t changed : in->getChanged()) {
+    if (changed == id) return read(OldValueOf(id));
+  }
+  return read(id);
+}
+
 void Savepoint::Write(ActorRows& rows) const {
   WriteHead(rows);
   if (!state->empty()) rows.Set(kSavedState, state);

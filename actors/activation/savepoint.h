@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/state/actor_rows.h"
 #include "troupe/runtime/ids.h"
@@ -41,6 +42,8 @@ struct Savepoint {
 
   static ActorId RowOfState(const ActorId& actor);  // The row exists unless `state` is empty.
   static ActorId RowOfLetters(const ActorId& actor);
+  // Returns the row `id` of an actor with a savepoint, as an undo would leave it.
+  static Row ReadFinal(absl::FunctionRef<Row(uint64_t id)> read, uint64_t id);
 
   std::vector<Letter> ListLetters() const;
   // The caller must save the rows that these functions write.

@@ -45,6 +45,10 @@ capnp::Capability::Client AnyRef::ToCapability() const {
   return ReferTo(Share(origin_), actor_, options_);
 }
 
+AnyRef AnyRef::ToActor(std::string key) const {
+  return {Share(origin_), {actor_.type, std::move(key)}, options_};
+}
+
 // A ref that kept a key would make all its calls count as one.
 constexpr char kKeyComesLast[] = "WithIdempotencyKey() must come last, just before the method";
 

@@ -264,6 +264,9 @@ inline constexpr uint16_t kStateMethod = 25;
 inline constexpr uint16_t kWaitersMethod = 30;
 // Lists, retries or ends the paused runs and dead letters of the actor's shard (repair.capnp).
 inline constexpr uint16_t kRepairMethod = 31;
+inline constexpr uint16_t kInspectMethod = 33;  // Shows all that an actor has (inspect.capnp).
+// Tells a shard about changes of an index. A module must enter it if a type has $Troupe.index.
+inline constexpr uint16_t kIndexMethod = 34;
 
 // Runs `answer`, which reads the parameters of `call`, and then answers it or takes it over. If
 // `answer` throws before it has done either, the call fails with that error. A later exception is

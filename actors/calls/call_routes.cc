@@ -31,7 +31,8 @@ CallRoutes::Destination Nowhere(std::string why) {
 std::string WhatWasAsked(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
   if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
-  if (header.method_id == kStateMethod) return "asked for its state";
+  if (header.method_id == kStateMethod || header.method_id == kInspectMethod)
+    return "asked for its state";
   if (IsErase(header)) return "asked to erase it, which waits until its changes are final";
   return absl::StrCat("troupe's own method ", header.method_id);
 }

@@ -18,6 +18,11 @@ constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax * 3 / 4;
 
 }  // namespace
 
+const std::string& CallerInfo::name() const {
+  if (!user.empty()) return user;
+  return principal.empty() ? certificate : principal;
+}
+
 bool CallerInfo::HasClaim(std::string_view name, std::string_view value) const {
   const auto [begin, end] = claims.equal_range(name);
   return std::any_of(begin, end, [value](const auto& claim) { return claim.second == value; });
@@ -26,6 +31,7 @@ bool CallerInfo::HasClaim(std::string_view name, std::string_view value) const {
 CallerInfo WhoCalls(const CallMetadata& metadata) {
   CallerInfo out;
   out.certificate = metadata.Find(kCertificate);
+  out.principal = metadata.Find(kPrincipalName);
   const std::string_view user = metadata.Find(kUser);
   out.is_public = !user.empty();
   out.address = metadata.Find(kCallerAddress);

@@ -34,7 +34,7 @@ void Tie(CallHeader& call, HeldLetter& letter) { std::get<ActorCall>(call.id).le
 // Returns false for a letter that a module relies on, such as the outcome of a transaction.
 bool MayBeDropped(const Letter& told) {
   const Letter::Content call = told.content();
-  return TableOf(call) == 0 || (HasFlag(call, kReturns) && !told.urgent());
+  return call.interface_id != kActivationInterface || (HasFlag(call, kReturns) && !told.urgent());
 }
 
 // Returns true if this error ends the one-way call, instead of leading to a retry. UNIMPLEMENTED is

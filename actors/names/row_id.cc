@@ -7,6 +7,12 @@ namespace troupe {
 namespace {
 
 constexpr uint64_t kWakeRowMark = 1;  // A wake row has this in place of the owner's type.
+constexpr uint64_t kIndexRowMark = 2;
+
+bool IsIndexRow(ActorView id) {
+  return id.type == kRowType && id.key.size() >= 16 &&
+         FromBigEndian(id.key.substr(0, 8)) == kIndexRowMark;
+}
 
 std::string PrefixOfRows(ActorView owner) {
   std::string out;
@@ -22,7 +28,8 @@ bool IsWakeRow(ActorView id) {
 
 // Returns RowId::id, without copying the owner.
 std::optional<uint64_t> IdIn(ActorView row) {
-  if (row.type != kRowType || row.key.size() < 18 || IsWakeRow(row)) return std::nullopt;
+  if (row.type != kRowType || row.key.size() < 18 || IsWakeRow(row) || IsIndexRow(row))
+    return std::nullopt;
   return FromBigEndian(row.key.substr(row.key.size() - 8));
 }
 
@@ -46,8 +53,21 @@ std::optional<WakeRowId> WakeRowId::Decode(const ActorId& id) {
   return WakeRowId{FromBigEndian(id.key.substr(8, 8)), ActorId(OwnerOf(id))};
 }
 
+ActorId IndexRowId::Encode() const {
+  std::string key;
+  key.reserve(16 + place.size());
+  key.append(ToBigEndian(kIndexRowMark)).append(ToBigEndian(edition)).append(place);
+  return {kRowType, std::move(key)};
+}
+
+std::optional<IndexRowId> IndexRowId::Decode(ActorView id) {
+  if (!IsIndexRow(id)) return std::nullopt;
+  return IndexRowId{FromBigEndian(id.key.substr(8, 8)), id.key.substr(16)};
+}
+
 ActorView OwnerOf(ActorView id) {
   if (id.type != kRowType || id.key.size() < 18) return id;
+  if (IsIndexRow(id)) return {kIndexRowMark, {}};
   if (IsWakeRow(id)) return {FromBigEndian(id.key.substr(16, 8)), id.key.substr(24)};
   return {FromBigEndian(id.key.substr(0, 8)), id.key.substr(10, id.key.size() - 18)};
 }

@@ -17,7 +17,7 @@ namespace troupe {
 
 // No interface has this id, because Cap'n Proto sets the highest bit of all ids.
 inline constexpr uint64_t kRowType = 0x7061676573;
-inline constexpr size_t kRowKeyBytesMax = 24 + kKeyBytesMax;
+inline constexpr size_t kRowKeyBytesMax = 320 + kKeyBytesMax;  // An IndexRowId needs the most.
 
 // The id of a row has its table in the highest byte, and its number in the others. The two highest
 // bits mark the old values of a savepoint, and cold rows (rows.h).
@@ -53,7 +53,18 @@ struct WakeRowId {
   static std::optional<WakeRowId> Decode(const ActorId& id);
 };
 
-// Returns the actor of a RowId or WakeRowId. For an actor, returns that actor.
+// An entry of an index that a schema declares (modules/queries/README.md I2). It is stored as a row
+// whose key consists of the number 2, `edition` and `place`, so the entries are sorted by these.
+struct IndexRowId {
+  uint64_t edition = 0;
+  std::string_view place = {};
+
+  ActorId Encode() const;
+  static std::optional<IndexRowId> Decode(ActorView id);  // Borrows from `id`.
+};
+
+// Returns the actor of a RowId or WakeRowId. For an actor, returns that actor. An IndexRowId has an
+// owner that never exists, so nothing keeps it in memory.
 ActorView OwnerOf(ActorView id);
 bool IsColdRow(ActorView id);
 inline bool IsShardsOwn(ActorView id) { return OwnerOf(id).type == 0; }

@@ -120,6 +120,13 @@ class ActorStore {
     while (at != in_order_.end() && (*at)->first < range.end && visit((*at)->first, (*at)->second))
       ++at;
   }
+  template <typename Visit>
+  void ScanBackwards(const IdRange& range, Visit visit) const {
+    for (auto at = in_order_.lower_bound(ActorView(range.end)); at != in_order_.begin();) {
+      const Entry& entry = **--at;
+      if (entry.first < range.first || !visit(entry.first, entry.second)) return;
+    }
+  }
 
   // Shows the store of a primary as it was after one batch, for as long as that epoch lasts. A view
   // costs nothing until an actor changes, and then keeps the actor's old value.

@@ -36,9 +36,10 @@ void DropReadRanges(std::vector<IdRange>& ranges, const ActorId& rest) {
 }  // namespace
 
 void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
-  if (!store_.partial() || read.ranges.empty()) return then(IdRange().end);
-  ReadImagesOf(std::move(read), [then = kj::mv(then)](const ReadImages& done) mutable {
-    then(done.rest.value_or(IdRange().end));
+  const ActorId limit = read.backwards ? IdRange().first : IdRange().end;
+  if (!store_.partial() || read.ranges.empty()) return then(limit);
+  ReadImagesOf(std::move(read), [then = kj::mv(then), limit](const ReadImages& done) mutable {
+    then(done.rest.value_or(limit));
   });
 }
 

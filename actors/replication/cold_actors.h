@@ -55,7 +55,8 @@ class ColdActors {
         store_(commits.store()),
         index_(index) {}
 
-  // A read may stop early, at its limit of bytes. `then` gets the first id that was not read.
+  // A read may stop early, at its limit of bytes. `then` gets the id that divides what was read
+  // from the rest.
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
   // Passes the images that were read to `then`, which never runs at once.
   void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);

@@ -52,6 +52,8 @@ struct DiskRead {
   bool versions_only = false;   // Leaves out states and books.
   bool urgent = false;          // The whole shard waits for it.
   bool usually_short = false;   // It seldom reaches `bytes_max`, so it does not wait for scans.
+  // Reads its one range from the end. ReadImages::rest is then the end of what is left.
+  bool backwards = false;
   // If set, the read continues after the ranges with the list of changes, from this id on. Only
   // that part counts for `bytes_max`.
   std::optional<ActorId> list_from = std::nullopt;

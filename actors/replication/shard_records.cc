@@ -188,10 +188,15 @@ class Reading {
       if (!sound) return;
       if (read.versions_only) image.state = image.books = {};
       image.AppendTo(images);
-      if ((left -= std::min(left, value.size())) == 0) rest = IdRange::Only(image.actor).end;
+      if ((left -= std::min(left, value.size())) == 0)
+        rest = read.backwards ? ActorId(image.actor) : IdRange::Only(image.actor).end;
     };
     const auto scan = [&](const IdRange& range) {
-      if (!rest) Scan(KeyOf(shard_, kind, range.first), KeyOf(shard_, kind, range.end), take, left);
+      if (rest) return;
+      const std::string begin = KeyOf(shard_, kind, range.first);
+      const std::string end = KeyOf(shard_, kind, range.end);
+      Check(read.backwards ? records_.ScanBackwards(begin, end, take, left)
+                           : records_.Scan(begin, end, take, left));
     };
     std::ranges::for_each(read.ranges, scan);
     if (read.list_from) {
@@ -217,9 +222,7 @@ class Reading {
   }
 
  private:
-  void Scan(const std::string& begin, const std::string& end,
-            const std::function<void(std::string_view, std::string_view)>& show, size_t bytes_max) {
-    const absl::Status scanned = records_.Scan(begin, end, show, bytes_max);
+  void Check(const absl::Status& scanned) {
     aborted_ |= absl::IsAborted(scanned);
     if (scanned.ok() || aborted_) return;
     Throw(Failed(absl::StrCat("the replica of shard ", shard_,
@@ -228,7 +231,7 @@ class Reading {
   std::optional<std::string> First(const EraseRecords& range) {
     std::optional<std::string> first;
     const auto take = [&first](std::string_view, std::string_view value) { first = value; };
-    Scan(range.begin, range.end, take, 0);
+    Check(records_.Scan(range.begin, range.end, take, 0));
     return first;
   }
   std::string Get(const std::string& key) {

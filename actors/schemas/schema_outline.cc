@@ -10,6 +10,7 @@
 #include "capnp/any.h"
 #include "capnp/message.h"
 #include "troupe/actors/names/renamed.h"
+#include "troupe/actors/schemas/state_index.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
@@ -47,6 +48,7 @@ class Writer {
   void AddMap(const std::string& name, const std::string& code) {
     out_.maps[Quoted(name)] = {code.empty() ? OutlineParts::kAnyCode : code};
   }
+  void AddIndex(uint64_t id) { out_.indexes.insert(id); }
   void SetVersion(uint32_t version) { out_.version = version; }
   void AddInterface(capnp::InterfaceSchema schema) {
     AddRoot(absl::StrCat("interface ", absl::Hex(schema.getProto().getId())), schema);
@@ -200,7 +202,10 @@ std::string OutlineOfType(capnp::InterfaceSchema interface,
   writer.SetVersion(state_version);
   for (const auto& [name, code] : maps) writer.AddMap(name, code);
   writer.AddInterface(interface);
-  if (state) writer.AddRoot("state", *state);
+  if (state) {
+    writer.AddRoot("state", *state);
+    for (const StateIndex& index : IndexesOf(*state)) writer.AddIndex(index.id);
+  }
   for (const auto& [name, schema] : stored) writer.AddRoot(RootOfStored(name), schema);
   // The order in which a program lists them depends on its linker.
   std::ranges::sort(by_id, {}, [](capnp::Schema schema) { return schema.getProto().getId(); });

@@ -29,7 +29,8 @@ std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
   if (auto why = WhyNot(caller, call, map)) return why;
   if (const auto name = authorizer_->StorageQuotaOf(caller); !name.empty())
     caller = caller.With(kStorageQuota, name);
-  if (HasKey(call.id)) caller = caller.With(kPrincipalName, authorizer_->NameOf(caller));
+  if (const auto name = authorizer_->NameOf(caller); !name.empty())
+    caller = caller.With(kPrincipalName, name);
   if (authorizer_->Relays(call.actor.type)) caller = caller.With(kPublishedByClient, "true");
   return std::nullopt;
 }
@@ -82,19 +83,19 @@ std::optional<kj::Exception> CallRights::WhyNot(const CallMetadata& caller, cons
 std::optional<kj::Exception> CallRights::WhyNotOwn(const CallHeader& call, Right right) const {
   if (Credentials(call.metadata).empty()) return std::nullopt;  // Only a node has none.
   const FrameworkMethod* method =
-      IsOrdered(call) ? nullptr : registry_.framework_methods().Find(call.method_id);
+      call.claim != nullptr ? nullptr : registry_.framework_methods().Find(call.method_id);
   if (method != nullptr && method->Is(FrameworkMethod::kTypeWide)) right.key.reset();
   std::string name(right.type_name);
   if (IsErase(call)) {
     right.method = name += ".$erase";
+  } else if (method != nullptr && method->right != nullptr) {
+    right.method = name.append(".").append(method->right);
   } else if (call.claim != nullptr || TableOf(call) != 0) {
     right.method = name += ".$lock";
   } else if (call.method_id == kSchemaMethod) {
     right.kind = Right::Kind::kType;
-  } else if (call.method_id == kStateMethod) {
+  } else if (method != nullptr && method->Is(FrameworkMethod::kShowsState)) {
     right.kind = Right::Kind::kState;
-  } else if (method != nullptr && method->Is(FrameworkMethod::kOpenToClients)) {
-    right.method = name.append(".").append(method->right);
   } else {
     right.kind = Right::Kind::kOperator;  // Also for a method that this node does not know.
   }

@@ -163,6 +163,8 @@ bool ServingShard::DeliverLetter(kj::Own<InboundCall>& offered) {
   } else if (CallAdmission admission = Admit(*call, Route::kMessage);
              admission.action != CallAdmission::kRun) {
     SendBack(*call, std::move(admission.why));
+  } else if (!IsOrdered(call->header())) {
+    RunInShard(*this, worker_, kj::mv(call));
   } else if (active != nullptr && cold.loading() == 0) {
     Give(now, kj::mv(call), *active);  // Saves a second search for the actor.
   } else {
@@ -425,7 +427,15 @@ ShardPart* ServingShard::PartOf(TableId table) {
 // ---- For the replica
 
 void ServingShard::TakeChanges(uint64_t batch, ActorSource::Take take) {
-  const auto of_actors = [&](ActorSource::Take into) { commits.TakeChanges(batch, into); };
+  BatchWatcher* const watcher = worker_.batch_watcher;
+  const auto of_actors = [&](ActorSource::Take into) {
+    if (watcher == nullptr) return commits.TakeChanges(batch, into);
+    commits.TakeChanges(batch, [&](const ActorId& actor, ActorChange&& change) {
+      watcher->BeforeChange(*this, actor);
+      into(actor, std::move(change));
+    });
+    watcher->AfterChanges(*this);
+  };
   if (commits.durable()) {
     index_.Add(commits.store(), of_actors, take);
   } else {

@@ -7,6 +7,7 @@
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/shard/serving_shard.h"
+#include "troupe/actors/shard/shard_inspection.h"
 #include "troupe/actors/shard/shard_repair.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
@@ -75,6 +76,8 @@ void RunInShard(ServingShard& shard, ShardWorker& worker, kj::Own<InboundCall> c
       });
     case kStateMethod:
       return AnswerWithState(shard, kj::mv(call));
+    case kInspectMethod:
+      return Inspect(shard, kj::mv(call));
     default:
       return GiveToModule(shard, worker, kj::mv(call));
   }

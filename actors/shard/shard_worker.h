@@ -16,9 +16,23 @@ class OpenWakes;
 class ServingShard;
 class ShardDisk;
 
+// Sees each change of a stored actor or row, whatever has caused it, as the primary makes a batch.
+class BatchWatcher {
+ public:
+  // The shard's store still has the entry as it was after the last batch.
+  virtual void BeforeChange(ServingShard& shard, const ActorId& entry) = 0;
+  // The store has all changes now. The one-way calls that are posted here join the same batch.
+  virtual void AfterChanges(ServingShard& shard) = 0;
+
+ protected:
+  ~BatchWatcher() = default;
+};
+
 class ShardWorker : public ActivationWorker {
  public:
   using ActivationWorker::ActivationWorker;
+
+  BatchWatcher* batch_watcher = nullptr;
 
   virtual void Send(const ReplicaEffects::Outgoing& outgoing) = 0;
   // Sends a command that changes the cluster map to the coordinator. The ShardReplica retries the

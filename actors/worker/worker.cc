@@ -65,6 +65,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
     if (extension == nullptr) continue;
     extension_of_[module.get()] = extension.get();
     if (extension->watches_turns()) turn_watchers_.push_back(extension.get());
+    if (BatchWatcher* watcher = extension->batch_watcher()) batch_watcher = watcher;
     extensions_.push_back(std::move(extension));
   }
   ticker_.Start();

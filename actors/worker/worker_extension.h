@@ -13,6 +13,7 @@
 
 namespace troupe {
 
+class BatchWatcher;
 class Frame;
 class Link;
 class LinkPool;
@@ -47,6 +48,9 @@ class WorkerExtension {
   virtual void OnFrame(Link&, Frame&) {}
   // May change the moves of primaries that the worker is about to begin.
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
+
+  // Asked once. At most one extension may return a watcher (shard/shard_worker.h).
+  virtual BatchWatcher* batch_watcher() { return nullptr; }
 
   // ---- Observing calls
 

@@ -9,6 +9,7 @@
 #include "troupe/membership/map/format_level.h"
 #include "troupe/membership/map/history.h"
 #include "troupe/membership/map/hosted_types.h"
+#include "troupe/membership/map/index_memo.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/map/placement.h"
@@ -225,6 +226,7 @@ Result MapChange::operator()(const Join& c) {
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
   RecordJoin(after_, c, node->boot);
+  NoteIndexesOf(node->boot, c.types, after_);
   if (keeps_replicas && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
   return Effect::kChanged;
 }

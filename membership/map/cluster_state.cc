@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/map/hosted_types.h"
+#include "troupe/membership/map/index_memo.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/shard_rules.h"
@@ -118,6 +119,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     return std::pair(set.name != kDefaultRole, set.key());
   });
   for (const RoleEntry& set : sets) AddRole(state, set);
+  for (size_t i = 0; i < founders.size(); ++i) NoteIndexesOf(i + 1, founders[i].types, state);
   state.voters = WantedVoters(state);
   RaiseMinIsr(state);
   return state;

@@ -41,5 +41,7 @@ inline constexpr Mutation kRenameWithoutLock{"rename_without_lock", "P3.18"};
 inline constexpr Mutation kRenameAnyStorage{"rename_any_storage", "P3.18"};
 // A node's read leases become void although the node is not proven dead.
 inline constexpr Mutation kNoWaitOnSuspicion{"no_wait_on_suspicion", "P4.3"};
+// An index keeps its entries although a program that lacks it has been a member.
+inline constexpr Mutation kIndexSurvivesRollback{"index_survives_rollback", "I3"};
 
 }  // namespace troupe

@@ -16,6 +16,7 @@
 //
 //   v NUMBER                           the version, unless it is 0
 //   k                                  the programs have declared their renames
+//   j ID                               an index
 //   m CODE NAME                        a map. A dropped one has `x` in place of `m`.
 //   r TYPE USE                         a root
 //   s NAME, e NAME, i NAME             a declaration, which its items follow
@@ -304,6 +305,9 @@ OutlineParts OutlineParts::Parse(std::string_view text) {
       for (const auto name : absl::StrSplit(words[1], ',', absl::SkipEmpty())) {
         if (item->other_names.size() < kOtherNamesMax) item->other_names.emplace(name);
       }
+    } else if (uint64_t id = 0;
+               words.size() == 2 && words[0] == "j" && absl::SimpleAtoi(words[1], &id)) {
+      out.indexes.insert(id);
     } else if (words.size() == 2 && words[0] == "v" && absl::SimpleAtoi(words[1], &number)) {
       out.version = number;
     } else if (words.size() == 2 && (words[0] == "s" || words[0] == "e" || words[0] == "i")) {
@@ -321,6 +325,7 @@ OutlineParts OutlineParts::Parse(std::string_view text) {
 std::string OutlineParts::ToText() const {
   std::string out = version == 0 ? "" : absl::StrCat("v ", version, "\n");
   if (declares_renames) out += "k\n";
+  for (const uint64_t id : indexes) absl::StrAppend(&out, "j ", id, "\n");
   for (const auto& [name, map] : maps)
     absl::StrAppend(&out, map.dropped ? "x " : "m ", map.code, " ", name, "\n");
   for (const auto& [use, type] : roots) absl::StrAppend(&out, "r ", type, " ", use, "\n");

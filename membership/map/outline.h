@@ -63,6 +63,8 @@ struct OutlineParts {
   uint32_t version = 0;             // ActorTypeOptions::state_version.
   // False in the outlines of 1.0.0-rc.1, whose programs could rename fields without saying so.
   bool declares_renames = false;
+  // The ids of the indexes that one program declares (index_memo.h). They are not merged.
+  std::set<uint64_t> indexes;
 
   // Returns null if `type` is no declaration, or if that was cut off a long outline.
   const Declaration* Find(const std::string& type) const;

@@ -231,7 +231,7 @@ std::string Permissions::WhyNot(const Proof& proof, const Right& right) const {
   if (right.kind == Right::Kind::kOperator) return WhyNoOperator(proof.certificate);
   if (const Principal* principal = Find(proof)) {
     const bool of_operators = right.kind == Right::Kind::kType || IsOwnOfTroupe(right.method);
-    if (principal->is_operator && of_operators) return "";
+    if (principal->is_operator && of_operators && !NeedsItsOwnRule(right.method)) return "";
     if (Grants(principal->allow, right, {principal->name})) return "";
     return absl::StrCat("not allowed: principal ", principal->name, " may not call ",
                         NameOfRight(right), right.key ? "/" + std::string(*right.key) : "");

@@ -50,7 +50,8 @@ inline constexpr size_t kPrincipalsMax = 1024;
 //   allow = ["Invoice", "Log/{user}"]    # {user} is its name. rules.h has the language.
 //
 // The rule "Order" does not allow to list or erase orders, or to lock them in a transaction. That
-// needs the rule "Order.$list", "Order.$erase" or "Order.$lock", or "*", or an operator.
+// needs the rule "Order.$list", "Order.$erase" or "Order.$lock", or "*", or an operator. Only the
+// rule "Order.$patch" allows to patch their states.
 //
 // If two types have the same name, a rule must use the interface's id instead:
 // "@0xd8a5f9c3b1e04672", or with a method "@0xd8a5f9c3b1e04672.look".

@@ -20,8 +20,8 @@ void PermissionsFile::AddSettings(std::vector<SettingInfo>& table, SettingSource
 absl::Status PermissionsFile::Configure(const Settings& settings, ProgramSetup& setup) {
   path_ = settings.Text("permissions");
   if (path_.empty()) return absl::OkStatus();
-  names_ = RuleNames::Of(setup.registry,
-                         {"$list", "$erase", "$lock", "Blobs.get", "Blobs.put", "Blobs.erase"});
+  names_ = RuleNames::Of(setup.registry, {"$list", "$erase", "$lock", "$patch", "Blobs.get",
+                                          "Blobs.put", "Blobs.erase"});
   operators_ = settings.Text("certs").empty() ? Operators::kAll : Operators::kNamed;
   const auto file = ReadFile(path_);
   const absl::Status taken = file.ok() ? Take(first_text_ = *file) : file.status();

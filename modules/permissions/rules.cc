@@ -25,7 +25,7 @@ std::string_view WithoutInterface(std::string_view method) {
 
 bool Covers(const Rule& rule, const Rules::Request& request) {
   if (rule.verb != request.verb) return false;
-  if (rule.type_name == "*") return true;
+  if (rule.type_name == "*") return !NeedsItsOwnRule(request.method);
   if (rule.type != 0 ? rule.type != request.type : rule.type_name != request.type_name)
     return false;
   const std::string_view method = WithoutInterface(request.method);

@@ -118,6 +118,8 @@ class Rules {
 
 // Returns a name such as "Stock.look".
 std::string NameInRules(capnp::InterfaceSchema::Method method);
+// Returns true for a right that neither the rule "*" nor being an operator includes.
+inline bool NeedsItsOwnRule(std::string_view method) { return method.ends_with(".$patch"); }
 // Returns false for the keys of observers, pools, children and tickets, which no pattern matches.
 bool IsPlainKey(std::string_view key);
 

@@ -25,6 +25,7 @@
 #include "kj/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/shows_rows.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/host.h"
 
@@ -32,9 +33,17 @@ namespace troupe {
 
 class IncomingMessage;
 
-// The module, for the nodes.
-class Queries final : public Module {
+// The module, for the nodes. It also keeps indexes (indexes.h), and applies the patches of
+// operators.
+class Queries final : public Module, public ShowsRows {
  public:
+  static constexpr TableId kTable = 10;  // The records of an actor's patches.
+  TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
+  std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  const char* subject() const override { return "patches"; }
+  std::vector<ShownItem> ListItems(ReadRow read) const override;
+  std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
   void AddMethods(FrameworkMethods& methods) const override;
   std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
 };
@@ -69,6 +78,7 @@ class ListedActor {
 
  private:
   friend class ClusterScan;
+  friend class NodeQueries;
   std::shared_ptr<IncomingMessage> state_;
 };
 

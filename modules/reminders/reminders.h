@@ -16,10 +16,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/shows_rows.h"
 
 namespace troupe {
 
@@ -96,12 +98,14 @@ class WithReminders {
   ~WithReminders() = default;
 };
 
-class Reminders final : public Module {
+class Reminders final : public Module, public ShowsRows {
  public:
   static constexpr TableId kTable = 2;
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  const char* subject() const override { return "reminders"; }
+  std::vector<ShownItem> ListItems(ReadRow read) const override;
 };
 
 }  // namespace troupe

@@ -20,6 +20,7 @@
 #include "kj/function.h"
 #include "troupe/actors/checks_rows.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/shows_rows.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -53,13 +54,16 @@ struct MapPosition {
   std::string_view value() const;
 };
 
-class StateMaps final : public Module, public ChecksRows {
+class StateMaps final : public Module, public ChecksRows, public ShowsRows {
  public:
   static constexpr TableId kTable = 1;  // Each row is a page of a B+-tree.
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   bool part_needs_only_rows() const override { return true; }
+  const char* subject() const override { return "maps"; }
+  std::vector<ShownItem> ListItems(ReadRow read) const override;
+  EntryPage ListEntries(ReadRow read, const EntryRequest& request) const override;
 };
 
 class UntypedStateMap {

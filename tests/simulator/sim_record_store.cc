@@ -66,6 +66,10 @@ class SimRecordStore final : public RecordStore {
                     size_t bytes_max) override {
     return records_.Scan(records_.contents_, begin, end, show, bytes_max);
   }
+  absl::Status ScanBackwards(std::string_view begin, std::string_view end, const Show& show,
+                             size_t bytes_max) override {
+    return records_.Scan(records_.contents_, begin, end, show, bytes_max, /*backwards=*/true);
+  }
   std::shared_ptr<RecordReader> Snapshot() override { return std::make_shared<Copy>(records_); }
   DiskRoom room() override { return records_.Room(); }
   absl::Status damage() const override { return records_.damage_; }
@@ -144,14 +148,15 @@ void SimRecords::CopyFrom(const SimRecords& other) {
 absl::Status SimRecords::Scan(
     const std::map<std::string, std::string, std::less<>>& contents, std::string_view begin,
     std::string_view end,
-    const std::function<void(std::string_view key, std::string_view value)>& show,
-    size_t bytes_max) const {
+    const std::function<void(std::string_view key, std::string_view value)>& show, size_t bytes_max,
+    bool backwards) const {
   if (disk_.Has(SimDiskFault::kFail)) {
     return absl::UnavailableError(
         absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error"));
   }
-  for (auto record = contents.lower_bound(begin); record != contents.end() && record->first < end;
-       ++record) {
+  auto first = contents.lower_bound(begin), last = contents.lower_bound(std::max(begin, end));
+  while (first != last) {
+    const auto record = backwards ? --last : first++;
     if (damaged_.contains(record->first)) {
       return damage_ = absl::DataLossError(absl::StrCat("the record store of ", disk_.name_,
                                                         " is damaged: checksum mismatch"));

@@ -68,7 +68,7 @@ class SimRecords {
   absl::Status Scan(const std::map<std::string, std::string, std::less<>>& contents,
                     std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
-                    size_t bytes_max = SIZE_MAX) const;
+                    size_t bytes_max = SIZE_MAX, bool backwards = false) const;
   kj::Promise<void> Write(internal::SimProcess& process, internal::SimRecordWrite write);
   DiskRoom Room();
   // Starts to write the waiting changes, unless a write is under way.

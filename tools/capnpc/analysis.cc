@@ -8,6 +8,7 @@
 #include "literals.h"
 #include "names.h"
 #include "taken_names.h"
+#include "troupe/actors/names/index_name.h"
 #include "workflow_schema.h"
 
 namespace troupe::capnpc {
@@ -789,6 +790,7 @@ void Analysis::AddInterface(Node node) {
       out.state_value = value.type;
       if (!HasOwnForm(*state)) out.state_form = value.form;
     }
+    AddIndexes(node, *state, out);
   }
   std::set<uint64_t> seen;
   AddMethods(node, nullptr, node, out, seen);
@@ -1040,6 +1042,15 @@ void Analysis::CheckStruct(Node node) {
     if (given.getName().size() == 0 || given.getHeader().size() == 0)
       schema_.Complain(node, "", "$Troupe.cppClass of " + name + " needs a name and a header");
   }
+  const auto is_its_state = [&](Node actor) {
+    const auto found = Find(actor.getAnnotations(), annotation::kActor);
+    if (found.times == 0) return false;
+    const auto state =
+        FindStruct(actor, found.value.getStruct().getAs<schema::ActorOptions>().getState().cStr());
+    return state && state->getId() == node.getId();
+  };
+  if (Has(node, kIndexAnnotation) && std::ranges::none_of(InFile(&Node::isInterface), is_its_state))
+    schema_.Complain(node, "", name + " has $Troupe.index, but is not the state of an actor");
   CheckFields(node, "", node);
 }
 

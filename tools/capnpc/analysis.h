@@ -114,6 +114,10 @@ class Analysis {
   std::optional<Node> StateOf(Node node);
   void AddRole(Node of, Node actor, SchemaMethod schema, Method& out);
   void LinkWorkflows(Node node, Interface& interface);
+  void AddIndexes(Node actor, Node state, Interface& out);
+  enum class IndexedAs : uint8_t { kBy, kOrder };
+  std::optional<Field> IndexedField(Node state, const std::string& name, IndexedAs as);
+  bool CanBeIndexed(const UsedType& used, IndexedAs as) const;
   void CheckNames(Node node, const Interface& interface);
   Declarations& DeclarationsOf(Node node);
   void Declare(Node node, const std::string& line);

@@ -220,6 +220,8 @@ std::string HeaderText(const File& file) {
   }
   if (std::ranges::any_of(file.interfaces, &Interface::has_workflows))
     out += "#include \"troupe/workflows/generated.h\"\n";
+  if (std::ranges::any_of(file.interfaces, [](const auto& one) { return !one.indexes.empty(); }))
+    out += "#include \"troupe/queries/indexes.h\"\n";
   if (!file.errors.empty()) out += "#include \"troupe/actors/declared_error.h\"\n";
   out += "#include \"troupe/actors/calls/values.h\"\n";
   out += "#include \"troupe/actors/stored_form.h\"\n";
@@ -235,6 +237,7 @@ std::string HeaderText(const File& file) {
   for (const auto& interface : file.interfaces) {
     if (interface.streams()) out += WriterText(interface);
   }
+  for (const auto& interface : file.interfaces) out += IndexesText(interface);
   for (const auto& interface : file.interfaces) out += ActorText(interface);
   if (out.ends_with("\n\n")) out.pop_back();
   out += Namespace(file, false);

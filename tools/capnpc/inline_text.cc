@@ -280,6 +280,9 @@ std::string DispatchText(const Interface& interface) {
 
 std::string ReadingText(const Field& field, const std::string& in) { return Get(field, in); }
 std::string WritingText(const Method& method) { return Writing(method); }
+std::string SettingText(const Field& field, const std::string& out, const std::string& value) {
+  return Set(field, out, value);
+}
 
 std::string InlineText(const File& file) {
   std::string out = "// The function bodies for " + BaseName(file.schema) +
@@ -301,6 +304,7 @@ std::string InlineText(const File& file) {
     for (const auto& method : interface.methods) {
       if (method.stream) out += WriterMethodText(interface, method);
     }
+    out += IndexBodiesText(interface);
     out += DispatchText(interface);
     out += CallWorkflowText(interface);
   }

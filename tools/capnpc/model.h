@@ -111,6 +111,13 @@ struct Method {
   std::vector<ErrorClass> errors;
 };
 
+// An index of the actor's state, for which the class Indexes gets a function.
+struct Index {
+  std::string name;  // Such as "ByRestaurantAndStatus".
+  std::vector<Field> by;
+  std::optional<Field> order;
+};
+
 struct Interface {
   bool has_workflows() const {
     return std::ranges::count(methods, Role::kWorkflow, &Method::role) > 0;
@@ -129,6 +136,7 @@ struct Interface {
   std::string why_no_state_value;    // Such as "holds `any`, which is an AnyPointer".
   std::vector<Method> methods;       // Inherited methods come first.
   std::vector<std::string> parents;  // Parents that are actors, such as "Named".
+  std::vector<Index> indexes;        // In the order of their annotations.
 };
 
 // Declarations that capnpc-troupe adds to a struct in the header that capnpc-c++ writes.

@@ -53,6 +53,12 @@ std::string CallingHead(const Method& method, Defaults defaults, const std::stri
 // a method has returned into its results.
 std::string ReadingText(const Field& field, const std::string& in);
 std::string WritingText(const Method& method);
+// Returns a C++ statement that sets the field in the builder `out` to `value`.
+std::string SettingText(const Field& field, const std::string& out, const std::string& value);
+
+// Return the class Indexes, and the bodies of its functions. Both are empty without an index.
+std::string IndexesText(const Interface& interface);
+std::string IndexBodiesText(const Interface& interface);
 
 std::string Hex(uint64_t id);  // As a C++ literal.
 

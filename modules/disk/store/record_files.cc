@@ -434,7 +434,7 @@ void RecordFiles::EndCompaction() {
 absl::Status RecordFiles::Scan(
     std::string_view begin, std::string_view end,
     const std::function<void(std::string_view key, std::string_view value)>& show, size_t bytes_max,
-    uint64_t snapshot) {
+    uint64_t snapshot, Direction direction) {
   std::shared_lock use(use_);
   const auto ended = absl::CancelledError(absl::StrCat("the record store ", path_, " is closed"));
   if (scans_end_) return ended;
@@ -453,11 +453,14 @@ absl::Status RecordFiles::Scan(
     if (found.ok()) show(begin, value);
     return found.IsNotFound() ? absl::OkStatus() : Noted(ToStatusOfRead(found, path_));
   }
-  const rocksdb::Slice bound = ToSlice(end);
+  const bool forwards = direction == Direction::kForwards;
+  const rocksdb::Slice first = ToSlice(begin), bound = ToSlice(end);
   options.iterate_upper_bound = &bound;
+  if (!forwards) options.iterate_lower_bound = &first;
   options.fill_cache = bytes_max < kLongScanBytes || bytes_max == SIZE_MAX;
   std::unique_ptr<rocksdb::Iterator> records((*db)->NewIterator(options));
-  for (records->Seek(ToSlice(begin)); records->Valid(); records->Next()) {
+  forwards ? records->Seek(first) : records->SeekToLast();
+  for (; records->Valid(); forwards ? records->Next() : records->Prev()) {
     if (scans_end_) return ended;
     show(ToView(records->key()), ToView(records->value()));
     if (records->value().size() >= bytes_max) break;

@@ -54,9 +54,11 @@ class RecordFiles {
   absl::Status damage() const;
   // See RecordStore::Scan(). Returns Cancelled after EndScans(). If the store does not exist yet,
   // Scan() finds no records and does not create the store.
+  enum class Direction : uint8_t { kForwards, kBackwards };
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
-                    size_t bytes_max = SIZE_MAX, uint64_t snapshot = 0);
+                    size_t bytes_max = SIZE_MAX, uint64_t snapshot = 0,
+                    Direction direction = Direction::kForwards);
   uint64_t TakeSnapshot();  // Returns its number. Close() ends all snapshots.
   void ReleaseSnapshot(uint64_t number);
 

@@ -123,6 +123,11 @@ absl::Status RocksRecordStore::Scan(
   return files_->Scan(begin, end, show, bytes_max);
 }
 
+absl::Status RocksRecordStore::ScanBackwards(std::string_view begin, std::string_view end,
+                                             const Show& show, size_t bytes_max) {
+  return files_->Scan(begin, end, show, bytes_max, 0, RecordFiles::Direction::kBackwards);
+}
+
 std::shared_ptr<RecordReader> RocksRecordStore::Snapshot() {
   return std::make_shared<RocksSnapshot>(files_);
 }

@@ -47,6 +47,8 @@ class RocksRecordStore final : public RecordStore {
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max = SIZE_MAX) override;
+  absl::Status ScanBackwards(std::string_view begin, std::string_view end, const Show& show,
+                             size_t bytes_max) override;
   std::shared_ptr<RecordReader> Snapshot() override;
   DiskRoom room() override { return room_; }
   uint64_t room_bytes() const override;

@@ -30,7 +30,10 @@ LetterOrder OrderOf(const Letter& letter, ShardId shard, const ChannelLog& log) 
 
 // Returns true for what only the old cluster's shards, clients or observers could use.
 bool EndsWithItsCluster(const Letter& letter) {
-  return letter.target().type == 0 || IsObserverKey(letter.target().key);
+  const Letter::Content call = letter.content();
+  return call.target.type == 0 || IsObserverKey(call.target.key) ||
+         (letter.told() && call.interface_id == kActivationInterface &&
+          call.method_id == kIndexMethod);
 }
 
 Letter WithWillNote(const Letter& will, WillNote note) {

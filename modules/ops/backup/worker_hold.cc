@@ -45,9 +45,10 @@ void WorkerHold::End() {
   }
 }
 
-// A restore makes the rows for waking itself.
+// A restore makes the rows for waking itself, and indexes are filled after it.
 bool IsWorthCopying(const ActorId& entry) {
-  return entry.type != kRowType || (!WakeRowId::Decode(entry) && entry != RowOfLastBackup());
+  return entry.type != kRowType ||
+         (!WakeRowId::Decode(entry) && !IndexRowId::Decode(entry) && entry != RowOfLastBackup());
 }
 
 }  // namespace troupe

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/queries/queries.h"
 #include "troupe/runtime/host.h"
 
@@ -18,6 +19,8 @@ namespace troupe {
 // The method of the framework that looks through some actors of the called actor's type and shard
 // (queries.capnp).
 inline constexpr uint16_t kScanMethod = 29;
+
+inline constexpr uint16_t kPatchMethod = PartMethod(Queries::kTable, 0, kRecorded | kForClients);
 
 class ClusterScan {
  public:

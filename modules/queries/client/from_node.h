@@ -28,9 +28,26 @@ class NodeQueries final {
     return queries_.SendCount(type, std::move(query), std::move(options));
   }
 
+  // Reads these actors as a query would, with their states. Leaves out those that have none.
+  kj::Promise<std::vector<ListedActor>> Read(uint64_t type, const std::vector<std::string>& keys,
+                                             const SendOptions& options);
+
+  struct Patch {  // See PatchRequest in queries.capnp.
+    std::string version;
+    std::string reason;
+    std::string claimed_name;
+    Payload values;
+    std::vector<uint16_t> fields;
+  };
+  // Resolves to the new version.
+  kj::Promise<std::string> Apply(const ActorId& actor, const Patch& patch,
+                                 const SendOptions& options);
+
  private:
   ActorQueries queries_;
 };
+
+kj::Exception StateHasChanged(const std::string& actor);  // The error for an outdated patch.
 
 // Reads "show", "retry", and "accept" or "end" for runs, "discard" for dead letters. Errors:
 // InvalidArgument.

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/interception.h"
 #include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.capnp.h"
 #include "troupe/queries/shard/condition.h"
+#include "troupe/queries/shard/final_state.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 
@@ -23,14 +23,6 @@ constexpr absl::Duration kTurnsLately = absl::Milliseconds(100);
 constexpr kj::Duration kPauseForCalls = 300 * kj::MICROSECONDS;
 // Other workers make this many steps for one request, because each costs the disk a seek.
 constexpr size_t kStepsWithoutCalls = 8;
-
-// Returns the state without the changes that can still be undone.
-std::string_view FinalState(const ActorStore& store, const ActorId& id, const StoredActor& stored) {
-  const StoredActor* holder = stored.tombstone() ? nullptr : &stored;
-  if (BooksSummary::Of(stored.books).agenda.has_savepoint())
-    holder = store.Find(Savepoint::RowOfState(id));
-  return holder == nullptr ? std::string_view() : *holder->state;
-}
 
 // Returns a condition without `holds` if the request has none.
 Condition ConditionOf(wire::ScanRequest::Reader request, const ActorType& type,
@@ -132,13 +124,6 @@ void AnswerScan(ServingShard& shard, const ActorType& type, const Registry& regi
 }  // namespace
 
 void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
-  const ActorType& type = *self_.registry.Find(call->header().actor.type);
-  const UserCode code = CodeOfActor(self_.host, type, call->header().actor.key);
-  if (!type.interceptors->empty()) {
-    const UserCode scan = code.For({type.rights.at(kScanMethod).c_str()});
-    if (auto refusal = Intercept(*call, type, scan, self_.introduction.node))
-      return call->Finish(*std::move(refusal));
-  }
   if (waiting_.size() >= kWaitingScansMax) {
     return call->Finish(Overloaded(absl::StrCat("too many queries wait on node ",
                                                 self_.introduction.node, "; ask again later")));

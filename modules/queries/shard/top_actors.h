@@ -10,8 +10,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "troupe/actors/worker/local_shards.h"
-#include "troupe/actors/worker/top_entry.h"
 #include "troupe/actors/worker/worker_extension.h"
+#include "troupe/actors/worker/worker_status.h"
 
 namespace troupe {
 

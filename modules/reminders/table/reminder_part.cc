@@ -7,6 +7,7 @@
 #include "troupe/actors/actor_part.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/type_table.h"
 #include "troupe/reminders/calendar/time_zones.h"
 #include "troupe/reminders/table/reminder_table.h"
@@ -243,6 +244,22 @@ kj::Promise<void> WithReminders::Remind(ActorBase& object, const DueReminder& re
 
 std::unique_ptr<ActorPart> Reminders::MakePart(ActorAccess& actor) const {
   return std::make_unique<ReminderPart>(actor);
+}
+
+std::vector<ShownItem> Reminders::ListItems(ReadRow read) const {
+  const ReminderTable table = ReminderTable::Decode(*read(kHeadRow));
+  std::vector<ShownItem> items;
+  for (const Reminder& one : *table.snapshot()) {
+    std::string repeats;
+    if (!one.cron.empty()) repeats = absl::StrCat(one.cron, " in ", one.time_zone);
+    if (one.every != absl::ZeroDuration()) repeats = "every " + absl::FormatDuration(one.every);
+    items.push_back(
+        {Json::Object({{"name", one.name},
+                       {"due", FormatSpan(ValueForm::kTime, one.due - absl::UnixEpoch())},
+                       {"repeats", repeats},
+                       {"failures", one.failures}})});
+  }
+  return items;
 }
 
 }  // namespace troupe

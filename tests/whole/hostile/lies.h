@@ -148,7 +148,7 @@ class Lies {
     const uint16_t part = PartMethod(table, static_cast<uint8_t>(Below(4)), flags);
     const uint16_t method =
         OneOf({part, part, kEraseMethod, kSchemaMethod, kScanMethod, kWaitersMethod,
-               static_cast<uint16_t>(kFeedMethod + 1 + Below(20))});
+               static_cast<uint16_t>(kInspectMethod + 1 + Below(20))});
     Send(Victim(), kActivationInterface, method, EmptyResults());
   }
   void Scan() {
