@@ -11,7 +11,6 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/json/json_listing.h"
-#include "troupe/json/json_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -51,15 +50,9 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
                                .List(start.type, query, OptionsOf(command))
                                .Wait(connection.wait_scope());
     std::string lines;
-    for (const ListedActor& actor : page.actors) {
-      lines += command.cluster.json ? JsonOf(actor, query, *schema, *map).text()
-                                    : NameOf({start.type, actor.key}, map.get());
-      if (list.state && !command.cluster.json)
-        lines +=
-            " " + ToJsonWithoutSecrets(actor.root().getAs<capnp::DynamicStruct>(*schema->state()),
-                                       *map, schema->plans());
-      lines += '\n';
-    }
+    const Listing form = command.cluster.json ? Listing::kJson : Listing::kText;
+    for (const ListedActor& actor : page.actors)
+      lines += LineOf(actor, query, *schema, *map, form) + '\n';
     std::cout << lines << std::flush;
     left = page.next ? left - page.actors.size() : 0;
     query.after = page.next;

@@ -10,6 +10,7 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/http/json/json_actor.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
@@ -57,6 +58,19 @@ std::string ParamsOf(const CallCommand& command) {
   return {std::istreambuf_iterator<char>(std::cin), {}};
 }
 
+// The state alone may suggest that the actor exists, or that it has nothing else. A node of
+// 1.0.0-rc.1 cannot say.
+void NoteWhatStateOmits(Task<ShownActor> showing, const std::string& name, kj::WaitScope& wait) {
+  (void)kj::runCatchingExceptions([&] {
+    const ShownActor shown = std::move(showing).Wait(wait);
+    if (!shown.exists) return PrintError(WhyNoActor(name));
+    for (const auto& [subject, items] : shown.lists) {
+      if (subject == "maps" && !items.empty())
+        PrintError(absl::StrCat(name, " also has maps, which `troupe show` shows"));
+    }
+  });
+}
+
 std::string ListTypesOf(const ClusterState& map, bool json) {
   std::vector<std::string> names;
   for (const HostedType& type : map.types) names.push_back(type.name);
@@ -67,10 +81,8 @@ std::string ListTypesOf(const ClusterState& map, bool json) {
 }  // namespace
 
 void AddCallOnlyFlags(Flags& flags, CallCommand& command) {
-  flags.Text("token", "TOKEN", command.token,
-             "With call, state and actors: a token of the cluster's permissions.");
-  flags.Text("timeout", "TIME", command.timeout,
-             "With call, state and actors: how long to wait, such as 10s.");
+  flags.Text("token", "TOKEN", command.token, "A token of the cluster's permissions.");
+  flags.Text("timeout", "TIME", command.timeout, "How long to wait, such as 10s.");
 }
 
 absl::Status CheckTimeout(const CallCommand& command) {
@@ -120,6 +132,7 @@ int RunCallCommand(const std::string& name, const std::vector<std::string>& argu
   const auto schema = calls.SchemaOf(actor.type).wait(wait);
   if (name == "state") {
     std::cout << calls.State(schema, actor, options).wait(wait) << std::endl;
+    NoteWhatStateOmits(ShowActor(calls, schema, actor, options), command->words[0], wait);
     return 0;
   }
   const TypeSchema::Method* method = schema->Find(command->words[1]);

@@ -21,7 +21,7 @@ struct CallCommand {
   std::vector<std::string> words;
 };
 
-// Adds the flags that only `call`, `schema`, `state` and `actors` have: --token and --timeout.
+// Adds the flags that the commands have which call actors: --token and --timeout.
 void AddCallOnlyFlags(Flags& flags, CallCommand& command);
 absl::Status CheckTimeout(const CallCommand& command);
 CallOptions OptionsOf(const CallCommand& command);  // What these two flags say.

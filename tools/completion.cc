@@ -37,7 +37,7 @@ _troupe() {
       --nodes | --cluster | --certs) access+=("${all[i]}" "${all[i + 1]}"); ((++i)) ;;
       --token | --timeout | --replicas | --where | --after | --limit | --status | --from | --since | --until) ((++i)) ;;
       --key | --map | --ignore | --default | --pad | --as-is | --encoding | --separator | --decimal | --dates) ((++i)) ;;
-      --time-zone | --duration-unit | --calls | --dir | --resend | --assume-ran | --again) ((++i)) ;;
+      --time-zone | --duration-unit | --calls | --dir | --resend | --assume-ran | --again | --version | --reason) ((++i)) ;;
       -*) ;;
       *) words+=("${all[i]}") ;;
     esac
@@ -49,11 +49,13 @@ _troupe() {
   case ${all[1]}:${#words[@]} in{branches of modules}
     actors:0) COMPREPLY=($(compgen -W 'ls count rm{actors verbs}' -- "$word")) ;;
     certs:0) COMPREPLY=($(compgen -d -W 'revoke rotate' -- "$word")) ;;
-    schema:0 | actors:1)
+    schema:0 | actors:1 | find:0 | indexes:0)
       COMPREPLY=($(compgen -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
-    call:0 | state:0 | resume:0 | history:0)
+    call:0 | state:0 | show:0 | patch:0 | resume:0 | history:0)
       compopt -o nospace 2>/dev/null
       COMPREPLY=($(compgen -S / -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
+    find:1)
+      COMPREPLY=($(compgen -W "$(troupe indexes "${words[0]}" "${access[@]}" 2>/dev/null | cut -d' ' -f2)" -- "$word")) ;;
     call:1)
       COMPREPLY=($(compgen -W "$(troupe schema "${words[0]%%/*}" "${access[@]}" 2>/dev/null |
         sed -n '/^interface/,/^}/s/^  \([A-Za-z0-9]*\) @.*/\1/p')" -- "$word")) ;;

@@ -14,6 +14,8 @@ struct Connection {
   explicit Connection(const ClusterAccess& cluster, CallMetadata metadata = {});
 
   kj::WaitScope& wait_scope() { return machine->wait_scope(); }
+  // Asks the nodes in turn, until one answers. Throws FAILED if the change is refused.
+  void ChangeMemo(const ClusterAccess& cluster, SetMemo change);
 
   kj::Own<UvMachine> machine;
   Client client;

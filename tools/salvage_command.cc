@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "connection.h"
+#include "indexes_command.h"
 #include "troupe/http/json/json_repairs.h"
 #include "troupe/queries/salvage.h"
 #include "troupe/rpc/status.h"
@@ -42,6 +43,8 @@ int RunSalvageCommand(const std::string& /*name*/, const std::vector<std::string
   if (!cluster.json && report.losses.empty() && report.errors.empty())
     std::cout << "nothing needs to be salvaged\n";
   std::cout << std::flush;
+  // The lost records may be actors that an index lists, or its own entries.
+  if (left < report.losses.size()) RebuildIndexes(connection, cluster, std::nullopt);
   if (!report.errors.empty()) {
     throw Failed(
         absl::StrCat(report.errors.size(), " shards are left out: ", Words(report.errors.front())));

@@ -22,6 +22,7 @@
 #include "completion.h"
 #include "connection.h"
 #include "doctor_command.h"
+#include "indexes_command.h"
 #include "module_commands.h"
 #include "new_command.h"
 #include "operator_command.h"
@@ -29,6 +30,7 @@
 #include "repair_command.h"
 #include "restart_command.h"
 #include "salvage_command.h"
+#include "show_command.h"
 #include "subscribers_command.h"
 #include "top_command.h"
 #include "trace_command.h"
@@ -78,6 +80,13 @@ constexpr const char* kCommands = R"(
                            the parameters, and - reads it from the standard input. Prints the results
   schema [TYPE]            lists the actor types, or shows the methods and the state of one type
   state TYPE/KEY           shows the state that an actor keeps, as JSON
+  show TYPE/KEY            shows all that an actor has: its state, maps, reminders, workflows, dead
+                           letters and patches. --map NAME lists the entries of one map
+  patch TYPE/KEY JSON      changes fields of a state: `troupe patch Wallet/ann '{"cents": 500}'`.
+                           Only shows the change, unless --version and --reason are given
+  find TYPE INDEX [JSON]   looks actors up: `troupe find Order byStatus '{"status": "open"}'`
+  indexes [TYPE]           lists the indexes, and says whether each is complete
+  indexes rebuild [TYPE]   fills them again, as after old disks were put back; needs --yes
   actors ls TYPE[/PREFIX]  lists the actors of a type: `troupe actors ls Order --where 'total > 100'`
   actors count TYPE[/PREFIX]
                            counts them
@@ -209,14 +218,23 @@ int ResumeActor(const StatusRequest& request) {
   return 0;
 }
 
-// Runs `call`, `schema`, `state` or `actors`. Each kind of error has an exit code of its own.
+// The commands that call actors. Each kind of error has an exit code of its own.
+constexpr std::initializer_list<const char*> kCallingCommands = {
+    "call", "schema", "state", "actors", "show", "patch", "find", "indexes"};
+
+int RunCalling(const std::string& command, const std::vector<std::string>& arguments,
+               const ModuleCommands& modules) {
+  if (command == "actors") return RunActorsCommand(arguments, modules);
+  if (command == "show" || command == "patch") return RunShowCommand(command, arguments);
+  if (command == "find") return RunFindCommand(arguments);
+  if (command == "indexes") return RunIndexesCommand(arguments);
+  return RunCallCommand(command, arguments);
+}
+
 int CallAndJudge(const std::string& command, const std::vector<std::string>& arguments,
                  const ModuleCommands& modules) {
   int code = 0;
-  auto failure = kj::runCatchingExceptions([&] {
-    code = command == "actors" ? RunActorsCommand(arguments, modules)
-                               : RunCallCommand(command, arguments);
-  });
+  auto failure = kj::runCatchingExceptions([&] { code = RunCalling(command, arguments, modules); });
   KJ_IF_MAYBE (e, failure) {
     PrintError(Words(*e));
     switch (e->getType()) {
@@ -287,10 +305,9 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
     }
   };
   add({"status", "resume"}, RunStatus);
-  add({"call", "schema", "state", "actors"},
-      [&modules](const std::string& name, const Arguments& rest) {
-        return CallAndJudge(name, rest, modules);
-      });
+  add(kCallingCommands, [&modules](const std::string& name, const Arguments& rest) {
+    return CallAndJudge(name, rest, modules);
+  });
   add({"recover", "declare-lost", "resolve-fork", "remove-node", "raise-level", "confirm-clock"},
       Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
@@ -322,8 +339,7 @@ std::string Overview(const ModuleCommands& modules) {
 }
 
 std::string ExitCodesOf(const std::string& command) {
-  const bool calls =
-      command == "call" || command == "schema" || command == "state" || command == "actors";
+  const bool calls = std::ranges::count(kCallingCommands, command) > 0;
   return absl::StrCat(
       "Exit codes: 0 the command has succeeded; 1 it has failed or was refused, or a node did not "
       "answer;\n2 the command line is not valid",

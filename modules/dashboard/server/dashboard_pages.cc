@@ -6,9 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/names/observer_key.h"
-#include "troupe/actors/names/shard_of.h"
 #include "troupe/dashboard/dashboard.h"
 #include "troupe/dashboard/server/dashboard_files.h"
 #include "troupe/rpc/status.h"
@@ -45,7 +42,9 @@ std::unique_ptr<HttpPages> Dashboard::StartPages(Host& host, JsonCalls& calls,
 
 HttpPages::Kind DashboardPages::KindOf(const HttpRequest& request) const {
   if (const auto* route = FindRoute(kDashboardRoutes, request)) return route->id;
-  return HasPath(request, "/actors/TYPE") ? Kind::kData : Kind::kNone;
+  const bool shows_actors =
+      HasPath(request, "/actors/TYPE") || HasPath(request, "/actors/TYPE/KEY");
+  return shows_actors ? Kind::kData : Kind::kNone;
 }
 
 bool DashboardPages::AllowsScript(const HttpRequest& request) {
@@ -59,12 +58,11 @@ bool DashboardPages::Has(const HttpRequest& request) const {
   return FindRoute(kDashboardRoutes, request) != nullptr;
 }
 
-kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {
+kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify&) {
   const auto& path = request.path;
   if (path.empty() || path[0] == "dashboard") return ShowFile(request);
   if (HasPath(request, "/cluster/workflows")) return ShowTypesWithWorkflows();
-  if (path[0] == "cluster") return ShowStatus();
-  return ShowState(request, identify);
+  return ShowStatus();
 }
 
 absl::StatusOr<std::unique_ptr<HttpPages::Events>> DashboardPages::OpenEvents(
@@ -136,38 +134,6 @@ kj::Promise<HttpReply> DashboardPages::ShowTypesWithWorkflows() {
           if (schema != nullptr && schema->Find("listWorkflows")) types.push_back(schema->name());
         }
         return HttpReply{.body = Json::Object({{"types", types}}).text()};
-      });
-}
-
-kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
-                                                 const Identify& identify) {
-  const SharedMap map = pages_.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
-  auto named = ActorNamed(absl::StrCat(request.path[1], "/", request.path[2]), *map);
-  if (!named.ok()) return Problem(404, std::string(named.status().message()));
-  const ActorId actor{named->type, UserKey(named->key)};
-  const SendOptions options = OptionsOf(request, identify);
-  if (actor.key.size() > kKeyBytesMax) {
-    return Problem(400, absl::StrCat("the key has more than ", kKeyBytesMax, " bytes"));
-  }
-  return calls_.SchemaOf(actor.type)
-      .then([this, actor, options](JsonCalls::SharedSchema schema) {
-        return calls_.State(std::move(schema), actor, options);
-      })
-      .then([map, actor](std::string&& state) {
-        const ShardId shard = ShardOf(actor, *map);
-        const NodeEntry* primary = map->FindBoot(map->shards[shard].primary);
-        std::vector<std::string> followers;
-        for (const ReplicaId replica : map->shards[shard].isr) {
-          const NodeEntry* node = map->FindBoot(replica);
-          if (node != nullptr && node != primary) followers.push_back(node->name);
-        }
-        const Json out = Json::Object({{"actor", NameOf(actor, map.get())},
-                                       {"shard", shard},
-                                       {"node", primary == nullptr ? "" : primary->name},
-                                       {"followers", followers},
-                                       {"state", Json::Raw(state)}});
-        return HttpReply{.body = out.text()};
       });
 }
 

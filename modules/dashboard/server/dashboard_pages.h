@@ -4,7 +4,6 @@
 //   GET /cluster             the status of the cluster, as JSON
 //   GET /cluster/events      the same as server-sent events, about twice per second
 //   GET /cluster/workflows   the names of the types that have workflows
-//   GET /actors/TYPE/KEY     the state of an actor, if the caller may see it
 //
 // For one event loop only.
 #pragma once
@@ -32,7 +31,6 @@ inline constexpr HttpRoute<HttpPages::Kind> kDashboardRoutes[] = {
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster/events"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster/workflows"},
-    {HttpPages::Kind::kData, "GET, HEAD", "/actors/TYPE/KEY"},
 };
 
 class DashboardPages final : public HttpPages {
@@ -53,14 +51,13 @@ class DashboardPages final : public HttpPages {
   }
   absl::StatusOr<std::unique_ptr<Events>> OpenEvents(const std::string& address) override;
   const char* paths() const override {
-    return ", /actors/TYPE/KEY, /cluster, /cluster/events, /cluster/workflows or / for the "
+    return ", /cluster, /cluster/events, /cluster/workflows or / for the "
            "dashboard";
   }
 
   HttpReply ShowFile(const HttpRequest& request);
   kj::Promise<HttpReply> ShowStatus();
   kj::Promise<HttpReply> ShowTypesWithWorkflows();
-  kj::Promise<HttpReply> ShowState(const HttpRequest& request, const Identify& identify);
 
   // Returns true if `origin`, such as "http://10.0.0.1:7100", is the address of a node of the
   // cluster. Dashboard pages that were loaded from other nodes may read data from this node, for

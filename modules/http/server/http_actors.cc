@@ -3,17 +3,16 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/http/json/json_listing.h"
+#include "troupe/http/json/json_lookup.h"
 #include "troupe/http/json/json_repairs.h"
+#include "troupe/http/server/http_parameters.h"
 #include "troupe/queries/client/from_node.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
-
-constexpr size_t kHttpPageActorsMax = 1000;  // The worker writes the JSON of a page in one step.
 
 struct ListRequest {
   ActorQuery query;
@@ -22,41 +21,31 @@ struct ListRequest {
 
 // Throws FAILED if a parameter is wrong.
 ListRequest ReadListRequest(const HttpRequest& request) {
-  ListRequest out;
-  for (const auto& parameter : request.query) {
-    const std::string &name = parameter.first, &value = parameter.second;
-    const auto expect = [&](bool holds, const std::string& expected) {
-      if (holds) return;
-      Throw(Failed(
-          absl::StrCat("parameter ", name, ": expected ", expected, ", got \"", value, "\"")));
-    };
-    if (name == "prefix") {
-      out.query.prefix = value;
-    } else if (name == "where") {
-      out.query.where = value;
-    } else if (name == "after") {
-      expect(value.starts_with("k") &&
-                 absl::WebSafeBase64Unescape(value.substr(1), &out.query.after.emplace()),
-             "the `next` of the page before");
-    } else if (size_t& limit = out.query.limit; name == "limit") {
-      expect(absl::SimpleAtoi(value, &limit) && limit >= 1 && limit <= kHttpPageActorsMax,
-             absl::StrCat("1 to ", kHttpPageActorsMax));
-    } else {
-      expect(name == "state" || name == "count", "prefix, where, after, limit, state or count");
-      expect(value.empty() || value == "true" || value == "false", "true or false");
-      (name == "state" ? out.query.with_state : out.counts) = value != "false";
-    }
-  }
+  const HttpParameters parameters(request, {"prefix", "where", "after", "limit", "state", "count"});
+  ListRequest out{{.prefix = parameters.Text("prefix").value_or(""),
+                   .where = parameters.Text("where").value_or(""),
+                   .limit = parameters.Limit(),
+                   .with_state = parameters.Switch("state")},
+                  parameters.Switch("count")};
+  if (const auto after = parameters.Text("after");
+      after && !(after->starts_with("k") &&
+                 absl::WebSafeBase64Unescape(after->substr(1), &out.query.after.emplace())))
+    HttpParameters::Refuse("after", "the `next` of the page before", *after);
   return out;
 }
 
-HttpReply ShowPage(const ActorPage& page, const ActorQuery& query, const TypeSchema& type,
-                   const ClusterState& map) {
+JsonLookup ReadLookup(const HttpParameters& parameters) {
+  return {
+      parameters.Text("by").value_or("{}"),
+      parameters.Text("from"),
+      parameters.Text("until"),
+      {parameters.Switch("descending"), parameters.Limit(), parameters.Text("after").value_or("")}};
+}
+
+HttpReply ShowPage(const std::vector<ListedActor>& listed, const std::optional<std::string>& next,
+                   const ActorQuery& query, const TypeSchema& type, const ClusterState& map) {
   std::vector<Json> actors;
-  for (const ListedActor& actor : page.actors) actors.push_back(JsonOf(actor, query, type, map));
-  std::optional<std::string> next;
-  // The letter keeps an empty key from looking like no next page.
-  if (page.next) next = "k" + absl::WebSafeBase64Escape(*page.next);
+  for (const ListedActor& actor : listed) actors.push_back(JsonOf(actor, query, type, map));
   return {.body = Json::Object({{"actors", actors}, {"next", next}}).text()};
 }
 
@@ -88,9 +77,46 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
         return NodeQueries(host, calls.origin(), map)
             .List(schema->id(), query, options)
             .then([map, query, schema](ActorPage&& page) {
-              return ShowPage(page, query, *schema, *map);
+              // The letter keeps an empty key from looking like no next page.
+              if (page.next) page.next = "k" + absl::WebSafeBase64Escape(*page.next);
+              return ShowPage(page.actors, page.next, query, *schema, *map);
             });
       });
+}
+
+Task<HttpReply> FindActors(Host& host, JsonCalls& calls, const HttpRequest& request,
+                           const Identify& identify) {
+  const SharedMap map = calls.map();
+  if (map == nullptr) co_return NoMapYet();
+  const auto type = calls.TypeNamed(request.path[1]);
+  if (!type.ok()) co_return Problem(404, std::string(type.status().message()));
+  JsonCalls::SharedSchema schema = calls.KnownSchemaOf(*type);
+  if (schema == nullptr) {
+    auto fetching = calls.SchemaOf(*type);
+    schema = co_await fetching;
+  }
+  const auto index = IndexNamed(*schema, request.path[2]);
+  if (!index.ok()) co_return Problem(404, std::string(index.status().message()));
+  ActorQuery shown;
+  SendOptions options;
+  kj::Promise<IndexPage> finding = nullptr;
+  try {
+    const HttpParameters parameters(
+        request, {"by", "from", "until", "descending", "after", "limit", "state"});
+    shown.with_state = parameters.Switch("state");
+    options = OptionsOf(request, identify);
+    options.id.reset();
+    finding = LookUp(calls, *schema, *index, ReadLookup(parameters), options).AsPromise();
+  } catch (const kj::Exception& error) {
+    co_return Problem(400, Words(error));
+  }
+  const IndexPage page = co_await finding;
+  NodeQueries queries(host, calls.origin(), map);
+  auto reading = ActorsOfPage(queries, *type, page, shown, options);
+  const std::vector<ListedActor> actors = co_await reading;
+  std::optional<std::string> next;
+  if (!page.next.empty()) next = page.next;
+  co_return ShowPage(actors, next, shown, *schema, *map);
 }
 
 kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpRequest& request,

@@ -14,6 +14,9 @@ namespace troupe {
 // GET /actors/TYPE
 kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpRequest& request,
                                   const Identify& identify);
+// GET /indexes/TYPE/INDEX
+Task<HttpReply> FindActors(Host& host, JsonCalls& calls, const HttpRequest& request,
+                           const Identify& identify);
 // DELETE /actors/TYPE/KEY
 kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpRequest& request,
                                   const Identify& identify);

@@ -8,6 +8,7 @@
 #include "troupe/actors/calls/session_call.h"
 #include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_one_actor.h"
 #include "troupe/http/server/http_origins.h"
 #include "troupe/http/server/http_rights.h"
 #include "troupe/http/server/openapi.h"
@@ -115,8 +116,12 @@ kj::Promise<HttpReply> HttpGateway::Handle(HttpPath path, const HttpRequest& req
       return ListTypes();
     case HttpPath::kList:
       return ListActors(host_, calls_, request, identify);
-    case HttpPath::kErase:
-      return EraseActor(host_, calls_, request, identify);
+    case HttpPath::kFind:
+      return FindActors(host_, calls_, request, identify).AsPromise();
+    case HttpPath::kActor:
+      if (request.method == kj::HttpMethod::DELETE)
+        return EraseActor(host_, calls_, request, identify);
+      return ShowOrPatchActor(host_, calls_, request, std::move(body), identify).AsPromise();
     case HttpPath::kRepair:
       return RepairByHttp(calls_, request, identify);
     case HttpPath::kSchema:

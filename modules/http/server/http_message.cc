@@ -120,9 +120,16 @@ HttpReply NoMapYet() { return Problem(503, "this node has no cluster map yet", "
 void AddErrorCode(const kj::Exception& error, HttpReply& problem) {
   // The numbers are those of workflows/started.h, which a build may lack.
   static constexpr std::pair<ErrorCode, const char*> kNames[] = {
-      {ErrorCode::kEnded, "terminated"},    {ErrorCode{257}, "workflow-cancelled"},
-      {ErrorCode{259}, "workflow-running"}, {ErrorCode{261}, "workflow-unknown"},
-      {ErrorCode{262}, "workflow-ended"},   {ErrorCode{263}, "workflow-ending"},
+      {ErrorCode::kStateLost, "state-lost"},
+      {ErrorCode::kResultGone, "result-gone"},
+      {ErrorCode::kIndexIncomplete, "index-incomplete"},
+      {ErrorCode::kStateChanged, "state-changed"},
+      {ErrorCode::kEnded, "terminated"},
+      {ErrorCode{257}, "workflow-cancelled"},
+      {ErrorCode{259}, "workflow-running"},
+      {ErrorCode{261}, "workflow-unknown"},
+      {ErrorCode{262}, "workflow-ended"},
+      {ErrorCode{263}, "workflow-ending"},
       {ErrorCode{264}, "workflow-id-taken"}};
   for (const auto& [code, name] : kNames) {
     if (code == ErrorCodeOf(error))
@@ -155,6 +162,8 @@ HttpReply ProblemOf(const kj::Exception& error, bool late) {
       return quote(401);
     case ErrorCode::kNotAllowed:
       return quote(403);
+    case ErrorCode::kStateChanged:
+      return quote(409);
     case ErrorCode::kRetryMismatch:
       return Problem(422, "another call was made with the same idempotency key");
     default:

@@ -46,7 +46,7 @@ void LetScriptRead(const HttpRequest& request, HttpReply& reply) {
   if (request.method != kj::HttpMethod::OPTIONS) return;
   // No X-Forwarded-* may be among these, or a page could pose as the port's own.
   reply.headers +=
-      "Access-Control-Allow-Methods: GET, HEAD, POST, DELETE\r\n"
+      "Access-Control-Allow-Methods: GET, HEAD, POST, PATCH, DELETE\r\n"
       "Access-Control-Allow-Headers: Authorization, Content-Type, Idempotency-Key, Last-Event-ID, "
       "Request-Timeout, Traceparent, Tracestate, Troupe-Cluster, "
       "Troupe-Fail-Fast, Troupe-Session\r\n"

@@ -24,7 +24,7 @@ std::optional<kj::Exception> WhyNoSchema(NodePages& node, const CallMetadata& ca
 
 bool ShowsSchema(const std::vector<std::string>& path) {
   if (path.size() == 2) return path[0] == "schemas";
-  return path.size() == 4;
+  return path.size() == 4 || (path.size() == 3 && path[0] == "indexes");
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "troupe/json/json_message.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
+#include "troupe/queries/indexes.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {
@@ -113,6 +114,26 @@ class OpenApiTypes {
     for (auto error : method.errors)
       out.Add({{error.getShortDisplayName().cStr(), Use(error, /*is_result=*/true)}});
     return out;
+  }
+
+  // Returns the schema of an object that has a value for each of these fields.
+  Json ValuesOf(const std::vector<capnp::StructSchema::Field>& fields) {
+    Json properties = Json::Object({});
+    JsonList required;
+    for (auto field : fields) {
+      properties.Add({{NameOfField(field), ValueOf(field)}});
+      required.push_back(NameOfField(field));
+    }
+    return OfType("object").Add(
+        {{"properties", properties}, {"required", required}, {"additionalProperties", false}});
+  }
+  Json ValueOf(capnp::StructSchema::Field field) { return Type(field.getType(), false, field); }
+
+  static Json Ref(const std::string& what) {
+    return Json::Object({{"type", JsonList{"string", "null"}},
+                         {"format", "actor"},
+                         {"pattern", "^[^/]+/"},
+                         {"description", "TYPE/KEY of " + what}});
   }
 
   // Returns the schemas of all structs and enums that were used.
@@ -256,12 +277,6 @@ class OpenApiTypes {
   static Json OrInfinite(const Json& finite) {
     return AnyOf({finite, OneOfTexts({"Infinity", "-Infinity"})});
   }
-  static Json Ref(const std::string& what) {
-    return Json::Object({{"type", JsonList{"string", "null"}},
-                         {"format", "actor"},
-                         {"pattern", "^[^/]+/"},
-                         {"description", "TYPE/KEY of " + what}});
-  }
 
   Json Use(capnp::Schema schema, bool is_result) {
     const std::string name = ComponentName(schema, is_result);
@@ -300,6 +315,10 @@ Json PathParameter(const char* name) {
 }
 
 Json HeaderParameter(const char* name) { return Json::Object({{"name", name}, {"in", "header"}}); }
+
+Json QueryParameter(const char* name, const Json& schema) {
+  return Json::Object({{"in", "query"}, {"name", name}, {"schema", schema}});
+}
 
 Json KeyParameter() {
   return PathParameter("key").Add({{"description", "At most 1024 bytes."},
@@ -365,8 +384,7 @@ Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool re
   JsonList parameters = {TimeoutParameter(method.deadline)};
   if (reads) {
     for (auto field : method.schema.getParamType().getFields()) {
-      parameters.push_back(Json::Object(
-          {{"in", "query"}, {"name", NameOfField(field)}, {"schema", OfType("string")}}));
+      parameters.push_back(QueryParameter(NameOfField(field), OfType("string")));
     }
   } else {
     parameters.push_back(IdempotencyParameter());
@@ -383,6 +401,39 @@ Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool re
     out.Add({{"x-troupe-read", true}});
   if (!method.errors.empty()) out.Add({{"x-troupe-errors", types.Errors(method)}});
   return out.Add({{"responses", CallResponses(types.Object(method.schema.getResultType(), true))}});
+}
+
+Json Lookup(const TypeSchema& type, const StateIndex& index, OpenApiTypes& types) {
+  const Json limit = OfType("integer").Add({{"minimum", 1}, {"maximum", kIndexPageMax}});
+  JsonList parameters = {
+      TimeoutParameter({}),
+      Json::Object({{"in", "query"},
+                    {"name", "by"},
+                    {"required", !index.by.empty()},
+                    {"content", Content("application/json", types.ValuesOf(index.by))}}),
+      QueryParameter("descending", OfType("boolean")),
+      QueryParameter("limit", limit),
+      QueryParameter("after", OfType("string")),
+      QueryParameter("state", OfType("boolean"))};
+  if (index.order) {
+    for (const char* bound : {"from", "until"})
+      parameters.push_back(QueryParameter(bound, types.ValueOf(*index.order)));
+  }
+  const Json found = Json::Object(
+      {{"actor", OpenApiTypes::Ref(absl::StrCat("an actor with the interface ", type.name()))},
+       {"key", OfType("string")},
+       {"state", Json::Object({})}});
+  const Json actor =
+      OfType("object").Add({{"properties", found}, {"required", JsonList{"actor", "key"}}});
+  const Json page = OfType("object").Add(
+      {{"properties", Json::Object({{"actors", OfType("array").Add({{"items", actor}})},
+                                    {"next", OptionalOf(OfType("string"))}})},
+       {"required", JsonList{"actors", "next"}}});
+  Json operation = BeginOperation(absl::StrCat("indexes.", type.name(), ".", index.name),
+                                  type.name(), parameters);
+  operation.Add({{"responses", Responses("A page of actors.", Content("application/json", page),
+                                         "The lookup has failed.")}});
+  return Json::Object({{"get", operation}});
 }
 
 Json ReadTopic(const TypeSchema& language) {
@@ -419,6 +470,11 @@ Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, const Descr
                                 {"post", Operation(*type, method, false, components)}});
       if (method.read_only) item.Add({{"get", Operation(*type, method, true, components)}});
       paths.Add({{absl::StrCat("/actors/", type->name(), "/{key}/", name), item}});
+    }
+    if (!type->state() || !describes(Described::kIndexes, *type, "")) continue;
+    for (const StateIndex& index : IndexesOf(*type->state())) {
+      paths.Add({{absl::StrCat("/indexes/", type->name(), "/", index.name),
+                  Lookup(*type, index, components)}});
     }
   }
   for (const auto& language : languages) {

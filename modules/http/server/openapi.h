@@ -11,8 +11,8 @@
 namespace troupe {
 
 // Says whether the document has a method of an actor type, or of the language of topics. An empty
-// method stands for reading such topics.
-enum class Described : uint8_t { kActor, kTopic };
+// method stands for reading such topics, or for all indexes of the type.
+enum class Described : uint8_t { kActor, kTopic, kIndexes };
 using Describes = std::function<bool(Described, const TypeSchema& type, const std::string& method)>;
 
 // Answers GET /openapi.json. `calls` must outlive the promise.

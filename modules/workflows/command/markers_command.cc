@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/membership/service/operator_call.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/printable.h"
@@ -25,8 +24,6 @@ constexpr char kMarkersEntry[] = R"(
   markers [TYPE]           lists the markers of Patched(), and how many workflows need each path
   markers off|on|auto TYPE NAME
                            sets what a marker answers to workflows that have not asked for it yet)";
-
-constexpr absl::Duration kSwitchLimit = absl::Seconds(15);
 
 // The workflows of one type that have not ended.
 struct OpenWorkflows {
@@ -136,18 +133,7 @@ void SwitchMarker(Connection& connection, const CallCommand& command, MarkerTabl
   const bool is_known = std::ranges::count(table.Names(), name) > 0;
   if (!table.Set(name, to))
     Throw(Failed(absl::StrCat("a type can have at most ", MarkerTable::kMarkersMax, " markers")));
-  OperatorRequest request{OperatorRequest::Kind::kSetMemo, {}};
-  request.memo = {key, std::string(map->MemoOf(key)), table.Encode()};
-  absl::Status status = absl::UnavailableError("no node is up");
-  for (const NodeEntry& node : map->nodes) {
-    if (!absl::IsUnavailable(status) || !node.alive() || node.addresses.empty()) continue;
-    status = AskNode(connection.machine->control(),
-                     access.RouteTo(node.name).value_or(node.addresses.front()),
-                     command.cluster.cluster_name, request, kSwitchLimit)
-                 .wait(connection.wait_scope())
-                 .status;
-  }
-  if (!status.ok()) Throw(Failed(std::string(status.message())));
+  connection.ChangeMemo(command.cluster, {key, std::string(map->MemoOf(key)), table.Encode()});
   if (command.cluster.json) {
     std::cout << Json::Object({{"marker", name}, {"known", is_known}}).text() << std::endl;
     return;
