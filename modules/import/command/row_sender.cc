@@ -204,6 +204,7 @@ std::optional<RowState> RowSender::Judge(const Reply& reply, const RowToSend& ro
   const JsonDocument problem(reply.body);
   const std::string_view detail = problem.root()["detail"].text();
   const std::string_view kind = problem.root()["kind"].text();
+  const std::string_view code = problem.root()["code"].text();
   attempts.trouble = detail.empty() ? reply.body.substr(0, 500) : detail;
   const auto give_up = [&] {
     Stop(absl::StrCat("line ", row.line, ": ", attempts.trouble));
@@ -212,9 +213,7 @@ std::optional<RowState> RowSender::Judge(const Reply& reply, const RowToSend& ro
   switch (reply.status) {
     case 422:
       if (kind == "failed") return RowState::kRejected;  // By the method itself.
-      // HTTP has no code for ErrorCode::kResultGone.
-      if (detail.starts_with("ResultGone:") || detail.starts_with("the call has run"))
-        return RowState::kImported;
+      if (code == "result-gone") return RowState::kImported;
       [[fallthrough]];
     case 400:
     case 413:
@@ -231,7 +230,7 @@ std::optional<RowState> RowSender::Judge(const Reply& reply, const RowToSend& ro
     case 501:  // During an update, another node may have the method.
       return std::nullopt;
     case 503:
-      if (detail.starts_with("StateLost") || detail.find("has restarted empty") != detail.npos) {
+      if (code == "state-lost") {
         attempts.may_have_run = true;
         return give_up();
       }
