@@ -6,6 +6,7 @@
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/pool_key.h"
@@ -41,11 +42,13 @@ std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Pay
   header.by_actor = false;
   header.chain.clear();  // No actor waits for a client's call.
   if (auto why = WhyNotCallable(header, params, map)) return why;
-  header.sending.sender = Bind(header.sending.sender);
   auto& id = std::get<ClientCall>(header.id);
-  // An idempotency key must stay the same across clients, so it is not hashed here. The shard binds
-  // it to the principal instead. Pools have no shard.
-  if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
+  // An idempotency key and its session must stay the same across clients, so they are not hashed
+  // here. The shard binds them to the principal instead. Pools have no shard.
+  const bool has_key = id.sequence == kChosenId && !IsPoolKey(header.actor.key);
+  Id128& sender = header.sending.sender;
+  if (!has_key || sender.hi != kSessionSender) sender = Bind(sender);
+  if (!has_key) id.client = Bind(id.client);
   if (header.metadata.empty() && unknown_.empty()) return std::nullopt;
   // Compares the addresses, because equal metadata of one link shares its storage (LastMetadata).
   if (!completed_ || &completed_->first.entries() != &header.metadata.entries()) {

@@ -184,7 +184,8 @@ void AddRunFlags(Flags& flags, ImportRequest& request) {
                "Checks all rows against the schema, but calls and writes nothing.");
   flags.Switch("show-calls", request.shows_calls,
                "A dry run that also prints the actor and the parameters of each row.");
-  flags.Number("calls", sending.calls, {1, 512}, "How many rows are under way at the same time.");
+  flags.Number("calls", sending.calls, {1, kRowCallsMax},
+               "How many rows are under way at the same time.");
   flags.Switch("any-order", sending.is_unordered,
                "Lets the rows of one actor run in any order, which is faster for few actors.");
   flags.Add({"timeout", "TIME", "5m", "a time from 1s to 5m", "How long a row is tried."},
@@ -605,8 +606,7 @@ class ImportRun {
   void Send() {
     if (Restoration::Of(*map_).held()) Throw(Failed(kClusterIsHeld));
     record_->head = head_;
-    RowSender sender(connection_, *record_, schema_->id(), request_.sending);
-    sender.RequireSessions();
+    RowSender sender(connection_, json_, *schema_, *record_, request_.sending);
     record_->Commit();
     RemoveRejected();
 

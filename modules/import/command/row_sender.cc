@@ -3,15 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "kj/encoding.h"
 #include "troupe/actors/calls/session_call.h"
-#include "troupe/actors/names/shard_of.h"
-#include "troupe/json/json_document.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/membership/map/restoration.h"
-#include "troupe/rpc/route.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -20,18 +19,12 @@ namespace {
 
 // Rows are read ahead until there are enough actors to call, as in a file that is sorted by actor.
 constexpr size_t kHeldRowsBytesMax = 64 << 20;
-// An attempt is given up early, because its node may be frozen. Its call goes on meanwhile.
-constexpr Backoff kRowAttemptLimit = {absl::Seconds(4), absl::Seconds(32)};
 constexpr Backoff kRowRetryPause = {absl::Milliseconds(20), absl::Seconds(1)};
-constexpr size_t kIdleLinesMax = 384;  // With the busy ones, they stay below 1,024 descriptors.
-constexpr uint64_t kSessionChecksMax = 10;
+constexpr absl::Duration kRowSilenceShown = absl::Seconds(2);
+static_assert(kRowCallsMax < kSessionWindow);
 
 size_t BytesOfRow(const RowToSend& row) {
   return 2 * (sizeof row + row.call.key.size()) + row.call.json.size();
-}
-
-std::string EncodedForPath(const std::string& text) {
-  return kj::encodeUriComponent(kj::arrayPtr(text.data(), text.size())).cStr();
 }
 
 }  // namespace
@@ -48,13 +41,19 @@ uint64_t HistoryOfType(uint64_t type, const ClusterState& map) {
   return HashedId(absl::StrCat(history, " ", losses)).lo;
 }
 
-RowSender::RowSender(Connection& connection, ImportRecord& record, uint64_t type,
-                     RowSenderOptions options)
+RowSender::RowSender(Connection& connection, JsonCalls& json, const TypeSchema& type,
+                     ImportRecord& record, RowSenderOptions options)
     : connection_(connection),
       client_(connection.client),
+      json_(json),
       record_(record),
-      type_(type),
-      options_(std::move(options)) {}
+      type_(type.id()),
+      method_(*type.Find(options.method)),
+      options_(std::move(options)),
+      credentials_(CallMetadata().With(kAuthorization, options_.token)) {
+  Require(client_.map() != nullptr && client_.map()->format_level >= kLevelOfSessions,
+          "an import needs format level 2: upgrade the nodes, and run `troupe raise-level`");
+}
 
 RowSender::~RowSender() noexcept(false) = default;
 
@@ -113,10 +112,19 @@ void RowSender::Run(const NextRow& next) {
     auto answered = kj::newPromiseAndFulfiller<void>();
     wake_ = kj::mv(answered.fulfiller);
     for (RowToSend& row : begun) calls_.add(Carry(std::move(row), {}).AsPromise());
-    answered.promise.wait(connection_.wait_scope());
-    connection_.wait_scope().poll();
+    AwaitAnswers(kj::mv(answered.promise));
     if (failure_) Throw(*failure_);
   }
+}
+
+void RowSender::AwaitAnswers(kj::Promise<void> answered) {
+  auto forked = answered.then([] { return true; }).fork();
+  const auto silence = [this] {
+    return client_.timer().afterDelay(ToKj(kRowSilenceShown)).then([] { return false; });
+  };
+  while (!forked.addBranch().exclusiveJoin(silence()).wait(connection_.wait_scope()))
+    on_trouble("the cluster does not answer: see `troupe status`");
+  connection_.wait_scope().poll();
 }
 
 void RowSender::taskFailed(kj::Exception&& error) {
@@ -164,12 +172,10 @@ void RowSender::End(RowToSend row, RowState state, const std::string& reason) {
 
 Task<void> RowSender::Carry(RowToSend row, Attempts attempts) {
   while (MayTry(row, attempts)) {
-    const absl::Duration left = record_.head.Until(row.entry) - absl::Now();
-    auto asking =
-        Ask(ChooseNode(row.call.key, attempts.count), RequestFor(row),
-            std::min(kRowAttemptLimit.Doubled(attempts.count), left + kRowAttemptLimit.min));
-    const Reply reply = co_await asking;
-    if (const auto state = Judge(reply, row, attempts)) {
+    auto calling = Call(row);
+    const auto outcome = co_await Settled(calling);
+    if (const auto state =
+            outcome.ok() ? RowState::kImported : Judge(outcome.error(), row, attempts)) {
       End(std::move(row), *state, attempts.trouble);
       co_return;
     }
@@ -178,6 +184,22 @@ Task<void> RowSender::Carry(RowToSend row, Attempts attempts) {
     co_await pause;
   }
   End(std::move(row), attempts.may_have_run ? RowState::kOpen : RowState::kWaiting, "");
+}
+
+// The client itself sends the call again after a failover, until its deadline.
+kj::Promise<Payload> RowSender::Call(const RowToSend& row) {
+  const ImportHead& head = record_.head;
+  const uint64_t number = row.entry.number;
+  const absl::Duration left = head.Until(row.entry) - absl::Now();
+  // With the fingerprint in the id, a shard notices if a copy of the record has used the number.
+  SendOptions options{
+      .deadline = std::clamp(left, absl::Seconds(1), kDeadlineMax),
+      .id = Id128{head.session.hi + number, row.entry.fingerprint},
+      .metadata = credentials_,
+      .session = SessionCall{head.session.lo, number,
+                             number - std::min(number - oldest_, kSessionWindow - 1)}};
+  return json_.Send(method_, {type_, UserKey(row.call.key)}, json_.ParamsOf(method_, row.call.json),
+                    std::move(options));
 }
 
 // A shard keeps an answer for a minute beyond the deadline of its call, and no longer if it loses
@@ -189,177 +211,42 @@ bool RowSender::MayTry(const RowToSend& row, const Attempts& attempts) {
       Stop(absl::StrCat("line ", row.line, " has not succeeded in time: ", attempts.trouble));
     return false;
   }
-  if (attempts.count == 0) return true;
+  return HasSameHistory() && (attempts.count == 0 || attempts.may_have_run || stopped_.empty());
+}
+
+bool RowSender::HasSameHistory() {
   const SharedMap& map = client_.map();
-  if (map == nullptr || HistoryOfType(type_, *map) == record_.head.history)
-    return attempts.may_have_run || stopped_.empty();
+  if (map != nullptr && (map == checked_ || HistoryOfType(type_, *map) == record_.head.history)) {
+    checked_ = map;
+    return true;
+  }
   Stop("the cluster has lost or restored actors during the import");
   return false;
 }
 
 // Returns the state in which the row ends, or nothing if it is to be tried again.
-std::optional<RowState> RowSender::Judge(const Reply& reply, const RowToSend& row,
+std::optional<RowState> RowSender::Judge(const kj::Exception& error, const RowToSend& row,
                                          Attempts& attempts) {
-  if (reply.status == 200) return RowState::kImported;
-  const JsonDocument problem(reply.body);
-  const std::string_view detail = problem.root()["detail"].text();
-  const std::string_view kind = problem.root()["kind"].text();
-  const std::string_view code = problem.root()["code"].text();
-  attempts.trouble = detail.empty() ? reply.body.substr(0, 500) : detail;
+  attempts.trouble = Words(error);
   const auto give_up = [&] {
     Stop(absl::StrCat("line ", row.line, ": ", attempts.trouble));
     return attempts.may_have_run ? RowState::kOpen : RowState::kWaiting;
   };
-  switch (reply.status) {
-    case 422:
-      if (kind == "failed") return RowState::kRejected;  // By the method itself.
-      if (code == "result-gone") return RowState::kImported;
-      [[fallthrough]];
-    case 400:
-    case 413:
-      // This attempt is refused, which says nothing about an earlier one.
-      return attempts.may_have_run ? give_up() : RowState::kRejected;
-    case 401:
-    case 403:
-    case 421:
-      return give_up();
-    case 409:
-      attempts.may_have_run = true;
-      return give_up();
-    case 404:
-    case 501:  // During an update, another node may have the method.
-      return std::nullopt;
-    case 503:
-      if (code == "state-lost") {
-        attempts.may_have_run = true;
-        return give_up();
-      }
-      attempts.may_have_run |= kind != "overloaded";
-      return std::nullopt;
-    default:
-      attempts.may_have_run |= reply.has_left;
-      return std::nullopt;
+  const bool has_failed = error.getType() == kj::Exception::Type::FAILED;
+  if (has_failed && IsFromCallee(error)) return RowState::kRejected;
+  const ErrorCode code = ErrorCodeOf(error);
+  if (code == ErrorCode::kResultGone) return RowState::kImported;
+  if (code == ErrorCode::kNotAllowed || code == ErrorCode::kNeedsToken) return give_up();
+  if (code == ErrorCode::kStateLost || code == ErrorCode::kRetryMismatch || !HasSameHistory()) {
+    attempts.may_have_run = true;
+    return give_up();
   }
-}
-
-// ---- HTTP
-
-std::string RowSender::HeadOfRequest(const char* verb, const std::string& path) const {
-  return absl::StrCat(verb, " ", path, " HTTP/1.1\r\nHost: localhost\r\nTroupe-Cluster: ",
-                      record_.head.cluster.ToString(),
-                      options_.token.empty() ? "" : "\r\nAuthorization: Bearer ", options_.token);
-}
-
-std::string RowSender::RequestFor(const RowToSend& row) const {
-  const std::string session = record_.head.session.ToString();
-  const uint32_t number = row.entry.number;
-  const absl::Duration left = record_.head.Until(row.entry) - absl::Now();
-  // With the fingerprint in the key, a shard notices if a copy of the record has used the number.
-  return absl::StrCat(
-      HeadOfRequest("POST", absl::StrCat("/actors/", EncodedForPath(options_.type), "/",
-                                         EncodedForPath(row.call.key), "/", options_.method)),
-      "\r\nIdempotency-Key: ", session, "-", number, "-", row.entry.fingerprint,
-      "\r\nTroupe-Session: ", session, " ", number, " ",
-      number - std::min<uint64_t>(number - oldest_, kSessionWindow - 1), "\r\nRequest-Timeout: ",
-      absl::ToInt64Seconds(std::clamp(left + absl::Seconds(1), absl::Seconds(1), kDeadlineMax)),
-      "\r\nContent-Type: application/json\r\nContent-Length: ", row.call.json.size(), "\r\n\r\n",
-      row.call.json);
-}
-
-// Any node passes a call on, so after a failure each is asked in turn.
-std::string RowSender::ChooseNode(const std::string& key, uint64_t attempts) const {
-  const SharedMap& map = client_.map();
-  if (map == nullptr) return "";
-  const NodeEntry* const primary = map->FindBoot(map->shards[ShardOf({type_, key}, *map)].primary);
-  if (primary != nullptr && attempts % 2 == 0) return primary->name;
-  for (size_t i = 0; i < map->nodes.size(); ++i) {
-    const NodeEntry& node = map->nodes[(attempts / 2 + i) % map->nodes.size()];
-    if (node.alive()) return node.name;
-  }
-  return "";
-}
-
-void RowSender::RequireSessions() {
-  Reply reply;
-  for (uint64_t attempts = 0; reply.status != 200; ++attempts) {
-    if (attempts == kSessionChecksMax || reply.status == 401 || reply.status == 403) {
-      Throw(
-          Failed("an import calls the nodes by HTTP, for which their program needs the module "
-                 "http, and they have not answered it: " +
-                 reply.body));
-    }
-    if (attempts > 0)
-      client_.timer()
-          .afterDelay(ToKj(kRowRetryPause.Doubled(attempts)))
-          .wait(connection_.wait_scope());
-    reply = Ask(ChooseNode("", attempts), HeadOfRequest("GET", "/identity") + "\r\n\r\n",
-                kRowAttemptLimit.min)
-                .wait(connection_.wait_scope());
-  }
-  Require(JsonDocument(reply.body).root()["sessions"].is_true(),
-          "an import needs the sessions of HTTP: upgrade the nodes, and run `troupe raise-level`");
-}
-
-kj::Promise<RowSender::Reply> RowSender::Ask(const std::string& node, std::string request,
-                                             absl::Duration limit) {
-  auto reply = kj::heap<Reply>();
-  auto exchange = Exchange(node, std::move(request), *reply).AsPromise();
-  auto asked =
-      client_.timer()
-          .timeoutAfter(ToKj(limit + connection_.link_time), kj::mv(exchange))
-          .then([&reply = *reply] { return std::move(reply); },
-                [this, node, &reply = *reply](kj::Exception&& error) {
-                  idle_.erase(node);  // They have probably ended, too.
-                  return Reply{0, absl::StrCat("no answer from node ", node, ": ", Words(error)),
-                               reply.has_left};
-                });
-  return asked.attach(kj::mv(reply));
-}
-
-Task<std::unique_ptr<RowSender::Line>> RowSender::Dial(std::string node) {
-  const std::optional<Route> route = client_.RouteTo(node);
-  if (!route) co_await Fail(Disconnected("it has not been reached yet"));
-  Network& network = client_.host().network();
-  // A relay serves the request itself, as any node does.
-  auto dialing = network.Dial(route ? route->address : "", kRowAttemptLimit.min);
-  Dialed dialed = co_await dialing;
-  if (dialed.outcome != DialOutcome::kConnected) co_await Fail(Disconnected(dialed.detail));
-  auto line = std::make_unique<Line>();
-  line->stream = kj::mv(dialed.stream);
-  if (network.encrypts()) {
-    auto encrypting = network.Encrypt(kj::mv(line->stream), Side::kDialed);
-    Encrypted encrypted = co_await encrypting;
-    line->stream = kj::mv(encrypted.stream);
-  }
-  line->input = kj::newHttpInputStream(*line->stream, headers_);
-  co_return line;
-}
-
-// The request goes in one write, which kj::HttpClient would split in two.
-Task<void> RowSender::Exchange(std::string node, std::string request, Reply& reply) {
-  std::unique_ptr<Line> line;
-  if (auto& lines = idle_[node]; !lines.empty()) {
-    line = std::move(lines.back());
-    lines.pop_back();
-  } else {
-    auto dialing = Dial(node);
-    line = co_await dialing;
-  }
-  reply.has_left = true;
-  auto writing = line->stream->write(request.data(), request.size());
-  co_await writing;
-  auto heading = line->input->readResponse(kj::HttpMethod::POST);
-  auto response = co_await heading;
-  const bool closes = response.headers.get(kj::HttpHeaderId::CONNECTION) != nullptr;
-  auto reading = response.body->readAllText();
-  const kj::String body = co_await reading;
-  response.body = nullptr;
-  reply.status = response.statusCode;
-  reply.body.assign(body.begin(), body.size());
-  size_t idle = 0;
-  for (const auto& [name, lines] : idle_) idle += lines.size();
-  if (!closes && idle + open_.size() < kIdleLinesMax + static_cast<size_t>(options_.calls))
-    idle_[node].push_back(std::move(line));
+  // This attempt is refused, which says nothing about an earlier one.
+  if (has_failed) return attempts.may_have_run ? give_up() : RowState::kRejected;
+  // Overload passes, and during an update another program may get the method.
+  const bool is_late = absl::Now() + absl::Seconds(1) > record_.head.Until(row.entry);
+  attempts.may_have_run |= is_late || error.getType() == kj::Exception::Type::DISCONNECTED;
+  return std::nullopt;
 }
 
 }  // namespace troupe

@@ -1,8 +1,8 @@
 // RowSender: calls the method for rows, so that each runs at most once, and those of one actor in
 // their order (../README.md I1 to I4).
 //
-// The calls go by HTTP, because only its sessions let another process ask for their answers, and
-// yet leave nothing in the cluster for each row (docs/channels.md C25).
+// The calls are one session, which lets another process ask for their answers, and yet leaves
+// nothing in the cluster for each row (docs/channels.md C25).
 //
 // Runs the event loop of its Connection. Errors: whatever ends an import early is in stopped().
 #pragma once
@@ -11,8 +11,6 @@
 #include <deque>
 #include <functional>
 #include <list>
-#include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,10 +19,10 @@
 #include "absl/container/flat_hash_map.h"
 #include "connection.h"
 #include "import_record.h"
-#include "kj/compat/http.h"
 #include "row_calls.h"
 #include "troupe/actors/call_options.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/http/json/json_calls.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -32,10 +30,12 @@ namespace troupe {
 // Returns a number that changes when actors of this type may have lost changes, or gone back.
 uint64_t HistoryOfType(uint64_t type, const ClusterState& map);
 
+inline constexpr int kRowCallsMax = 1000;  // Fewer than a session may have open.
+
 struct RowSenderOptions {
   std::string type, method, token;
   absl::Duration timeout = kDeadlineMax;  // From a row's first attempt to the end of its last.
-  int calls = 512;                        // At the same time.
+  int calls = kRowCallsMax;               // At the same time.
   bool is_unordered = false;
 };
 
@@ -48,12 +48,12 @@ struct RowToSend {
 
 class RowSender final : private kj::TaskSet::ErrorHandler {
  public:
-  // `connection` and `record` outlive this object.
-  RowSender(Connection& connection, ImportRecord& record, uint64_t type, RowSenderOptions options);
+  // All arguments but `options` outlive this object.
+  RowSender(Connection& connection, JsonCalls& json, const TypeSchema& type, ImportRecord& record,
+            RowSenderOptions options);
   ~RowSender() noexcept(false);
   KJ_DISALLOW_COPY(RowSender);
 
-  void RequireSessions();  // Throws unless the nodes serve HTTP with sessions.
   // Gets the outcomes of the rows that an earlier process has left open. Call it before Send().
   void Resume(std::vector<RowToSend> open);
   // Sends waiting rows until `next` returns nothing, or until the import is stopped.
@@ -63,21 +63,12 @@ class RowSender final : private kj::TaskSet::ErrorHandler {
   void Stop(const std::string& why);
 
   std::function<void(RowState)> on_answer = [](RowState) {};  // kImported or kRejected.
-  std::function<void(const std::string&)> on_trouble = [](const std::string&) {
-  };                                                       // Before a retry.
+  // Called before a retry, and while no answers come.
+  std::function<void(const std::string&)> on_trouble = [](const std::string&) {};
   const std::string& stopped() const { return stopped_; }  // Why, or empty.
   std::vector<RowToSend> TakeUnknown() { return std::exchange(unknown_, {}); }
 
  private:
-  struct Line {  // A connection to a node.
-    kj::Own<kj::AsyncIoStream> stream;
-    kj::Own<kj::HttpInputStream> input;
-  };
-  struct Reply {
-    unsigned status = 0;  // 0 if none has come.
-    std::string body;     // Or else why.
-    bool has_left = false;
-  };
   struct Attempts {
     bool may_have_run = false;
     uint64_t count = 0;
@@ -88,24 +79,23 @@ class RowSender final : private kj::TaskSet::ErrorHandler {
   void Run(const NextRow& next);
   std::optional<RowToSend> NextReady(const NextRow& next);
   Task<void> Carry(RowToSend row, Attempts attempts);
-  std::optional<RowState> Judge(const Reply& reply, const RowToSend& row, Attempts& attempts);
+  kj::Promise<Payload> Call(const RowToSend& row);
+  std::optional<RowState> Judge(const kj::Exception& error, const RowToSend& row,
+                                Attempts& attempts);
   bool MayTry(const RowToSend& row, const Attempts& attempts);
+  bool HasSameHistory();
+  void AwaitAnswers(kj::Promise<void> answered);
   void End(RowToSend row, RowState state, const std::string& reason);
-
-  std::string RequestFor(const RowToSend& row) const;
-  std::string HeadOfRequest(const char* verb, const std::string& path) const;
-  std::string ChooseNode(const std::string& key, uint64_t attempts) const;
-  kj::Promise<Reply> Ask(const std::string& node, std::string request, absl::Duration limit);
-  Task<void> Exchange(std::string node, std::string request, Reply& reply);
-  Task<std::unique_ptr<Line>> Dial(std::string node);
 
   Connection& connection_;
   const ClientAccess client_;
+  JsonCalls& json_;
   ImportRecord& record_;
   const uint64_t type_;
+  const TypeSchema::Method& method_;
   const RowSenderOptions options_;
-  const kj::HttpHeaderTable headers_;
-  std::map<std::string, std::vector<std::unique_ptr<Line>>> idle_;  // By node.
+  const CallMetadata credentials_;
+  SharedMap checked_;  // The last map that was found to have the record's history.
 
   // Rows that are read, but not open yet. An actor has an entry in `behind_` while one of its rows
   // is ready or open.
