@@ -8,6 +8,7 @@
 
 #include "mutating.h"
 #include "troupe/ops/backup/feed_mutations.h"
+#include "troupe/queries/index/index_mutations.h"
 #include "troupe/storm/run.h"
 #include "troupe/transactions/protocol/transaction_mutations.h"
 
@@ -215,6 +216,10 @@ inline std::vector<BrokenRule> AllMutations() {
       {&kUnsafeChangesFed, FoundBy::kModel, "FeedTest.GetsNoChangeThatAFailoverTakesBack"},
       {&kColdTakenForErased, FoundBy::kModel, "FeedTest.GetsChangesThatHaveLeftTheMemory"},
       {&kCutNotConfirmed, FoundBy::kModel, "FeedTest.GetsNoPointFromAFormerPrimary"},
+      {&kIndexSeesTentative, FoundBy::kModel, "IndexTest.ShowsATransactionOnlyWhenItIsFinal"},
+      {&kIndexSurvivesRollback, FoundBy::kModel, "IndexTest.IsFilledAgainAfterARollback"},
+      {&kChangeOvertakesFilling, FoundBy::kModel, "IndexTest.TakesInOldActorsWhileTheyChange"},
+      {&kFilledWithoutReceipts, FoundBy::kModel, "IndexTest.IsNotCompleteWhileEntriesAreUnderWay"},
   };
 }
 

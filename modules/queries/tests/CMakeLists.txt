@@ -1,3 +1,3 @@
-troupe_cluster_tests(queries transactions_test_actors ops_test_helpers)
+troupe_cluster_tests(queries fetch_test_actors transactions_test_actors ops_test_helpers)
 troupe_schema(queries_tests docket.capnp)
 troupe_script_test(queries_shell_test shell_test.sh troupe troupe-hello)

@@ -53,3 +53,31 @@ const someGauges :Gauges = (
   battery = (some = (value = 0)),
   note = (some = "null"),
   seen = (seconds = 1896091200, nanoseconds = 1));
+
+# Errand: a test actor with indexes.
+interface Errand $Troupe.actor(state = "ErrandState") {
+  set @0 (shop :Text, open :Bool, at :Int64) -> ();
+  log @1 (count :UInt32) -> ();  # Adds entries to its StateMap, and sets a reminder.
+  sign @2 () -> (name :Text);    # Returns the name of its caller.
+  get @3 () -> (state :ErrandState) $Troupe.readOnly;
+  ofShop @4 (shop :Text) -> (keys :List(Text)) $Troupe.readOnly;
+}
+
+struct ErrandState $Troupe.index(by = "shop, open", order = "at") $Troupe.index(by = "shop")
+    $Troupe.index(order = "weight") {
+  shop @0 :Text;
+  open @1 :Bool;
+  at @2 :Int64;
+  weight @3 :Float64;  # A quarter of `at`.
+  pin @4 :Text $Troupe.secret;
+  tips @5 :Troupe.Map(Text, Troupe.BoxedInt64);
+}
+
+struct FormerErrandState {  # Of a program that has no indexes.
+  shop @0 :Text;
+  open @1 :Bool;
+  at @2 :Int64;
+  weight @3 :Float64;
+  pin @4 :Text $Troupe.secret;
+  tips @5 :Troupe.Map(Text, Troupe.BoxedInt64);
+}

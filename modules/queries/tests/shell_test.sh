@@ -37,3 +37,20 @@ expect 0 count Greeter
 [[ $(troupe waits --json) == '{"waits":[],"more":0}' ]]
 [[ $(troupe unlock Greeter/ann 2>&1) == *'nothing to end at Greeter/ann'* ]]
 [[ $(troupe drop-calls 'Greeter/*' 2>&1) == *'dropped calls never run; add --yes'* ]]
+
+# says PATTERN COMMAND...: the output includes errors and the exit code.
+says() {
+  local got
+  got=$(troupe "${@:2}" 2>&1 || echo "exit $?")
+  [[ $got == $1 ]] || { echo "${*:2}: expected $1, got $got" >&2; exit 1; }
+}
+says '*Greeter/eve does not exist*exit 1' show Greeter/eve
+troupe call Greeter/eve greet >/dev/null
+version=$(troupe show Greeter/eve | sed -n 's/^version: //p')
+says "*before:  {\"times\":1}?after:   {\"times\":7}*--version $version*exit 1" patch Greeter/eve '{"times":7}'
+says '*say why by --reason*exit 2' patch Greeter/eve '{"times":7}' --version "$version"
+says '*times*exit 1' patch Greeter/eve '{"times":-1}' --version "$version" --reason test
+says '*version: *' patch Greeter/eve '{"times":7}' --version "$version" --reason 'a test'
+says '*has changed since*exit 1' patch Greeter/eve '{"times":8}' --version "$version" --reason test
+says '*state: {"times":7}?patches:*"reason":"a test","before":{"times":1}*' show Greeter/eve
+says '*has no index "byTimes"*' find Greeter byTimes '{}'
