@@ -12,6 +12,14 @@ export class Client {
    */
   actor<T extends ActorType>(type: T, key: string): Ref<T>;
 
+  /** Returns a page of the actors whose states have the values `by`, in the order of the index. */
+  find<T extends IndexedType, I extends keyof IndexesOf<T> & string>(
+    type: T,
+    index: I,
+    by?: Part<IndexesOf<T>[I], "by">,
+    options?: FindOptions<Part<IndexesOf<T>[I], "order">>,
+  ): Promise<Page<T>>;
+
   /** Returns the topic with a name. `type` is the interface whose methods are its messages. */
   topic<T extends TopicType>(
     type: T,
@@ -72,6 +80,26 @@ export interface CallOptions {
   idempotencyKey?: string;
 }
 
+/** `Order` is the type of the index's field `order`. */
+export interface FindOptions<Order> extends Omit<CallOptions, "idempotencyKey"> {
+  descending?: boolean;
+  /** The page begins with this value, or the next one. */
+  from?: Order;
+  /** The page ends before this value. */
+  until?: Order;
+  /** At most 1,000. The default is 100. */
+  limit?: number;
+  /** The `next` of the page before. */
+  after?: string | null;
+}
+
+export interface Page<T> {
+  actors: Array<Ref<T>>;
+  keys: string[];
+  /** `null` on the last page. */
+  next: string | null;
+}
+
 export interface TopicOptions {
   /** Begins after the message with this `id`. By default, only new messages are read. */
   after?: string;
@@ -88,6 +116,9 @@ export type ErrorCode =
   | "workflow-running"
   | "workflow-id-taken"
   | "terminated"
+  | "index-incomplete"
+  | "result-gone"
+  | "state-lost"
   | (string & {});
 
 /** The error of a call. `message` says what went wrong. */
@@ -191,12 +222,17 @@ export interface Actors {}
 export interface Topics {}
 /** The same messages as readers get them. */
 export interface TopicMessages {}
+/** For each type with indexes, their values `by` and `order`. */
+export interface Indexes {}
 /** The errors that methods declare. */
 export interface Errors {}
 
 type ErrorName = [keyof Errors] extends [never] ? string : keyof Errors;
 type ActorType = [keyof Actors] extends [never] ? string : keyof Actors;
 type TopicType = [keyof Topics] extends [never] ? string : keyof Topics;
+type IndexedType = [keyof Indexes] extends [never] ? string : keyof Indexes;
+type IndexesOf<T> = Known<Indexes, T>;
+type Part<Index, Name> = Name extends keyof Index ? Index[Name] : never;
 type Known<Types, T> = T extends keyof Types ? Types[T] : Record<string, any>;
 
 /**

@@ -3,7 +3,7 @@
 // It runs in Node.js, and wherever there is fetch. index.d.ts describes all public names.
 import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js";
 import { Refs, countdown, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
-import { toJson } from "./schema.js";
+import { toJson, toText } from "./schema.js";
 import { Sessions } from "./sessions.js";
 import { Copier } from "./silence.js";
 import { TokenCache, claimsOf, isExpired } from "./tokens.js";
@@ -73,6 +73,21 @@ export class Client {
 
   actor(type, key) {
     return this.#refs.actor(type, key);
+  }
+
+  async find(type, index, by = {}, options = {}) {
+    const { descending, from, until, limit, after } = options;
+    const query = Object.entries({ by, descending, from, until, limit, after })
+      .filter(([, value]) => value !== undefined && value !== null)
+      .map(([name, value]) => `${name}=${encodeURIComponent(toText(value))}`);
+    const path = `${pathOf("indexes", type, index)}?${query.join("&")}`;
+    const read = (node, answer) => objectOf(node, answer, "actors", "next");
+    const { actors, next } = await this.#send(path, {}, this.#limitsOf(options), read);
+    return {
+      actors: actors.map(({ actor }) => this.#refs.actorNamed(actor)),
+      keys: actors.map(({ key }) => key),
+      next,
+    };
   }
 
   topic(type, name, { after, signal } = {}) {

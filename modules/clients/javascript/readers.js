@@ -71,20 +71,21 @@ export class Readers {
     if (schema.format === "date-time") return textReader(dateOf);
     if (schema.format === "go-duration") return textReader(durationOf);
     if (schema.enum?.includes("NaN")) return real;
-    if (schema.pattern === "^[^/]+/") return textReader((name) => this.#actorNamed(name));
+    if (schema.pattern === "^[^/]+/") return textReader((name) => this.#actorAt(...partsOfName(name)));
     return null;
   }
+}
 
-  /**
-   * In the names of actors, bytes that are no visible ASCII characters are written as \x0a, and a
-   * backslash is doubled.
-   * @param {string} name
-   */
-  #actorNamed(name) {
-    const [type] = name.split("/", 1);
-    const key = encodeURIComponent(name.slice(type.length + 1));
-    return this.#actorAt(type, key.replace(/%5Cx([0-9a-fA-F]{2})/g, "%$1"));
-  }
+/**
+ * Returns the type of an actor, and its key as in URLs. In the names of actors, bytes that are no
+ * visible ASCII characters are written as \x0a, and so is a backslash.
+ * @param {string} name
+ * @returns {[string, string]}
+ */
+export function partsOfName(name) {
+  const [type] = name.split("/", 1);
+  const key = encodeURIComponent(name.slice(type.length + 1));
+  return [type, key.replace(/%5Cx([0-9a-fA-F]{2})/g, "%$1")];
 }
 
 /** @type {Reader} */

@@ -1,6 +1,6 @@
 // Refs: the actors and topics of one client, and their values, whether by HTTP or by WebSocket.
 import { declaredError, problems } from "./answers.js";
-import { IntegerRangeError } from "./readers.js";
+import { IntegerRangeError, partsOfName } from "./readers.js";
 import { Schema, mayHaveHugeInteger } from "./schema.js";
 
 // In milliseconds.
@@ -23,6 +23,10 @@ export class Refs {
 
   actor(type, key) {
     return this.#actorAt(type, segment(key));
+  }
+
+  actorNamed(name) {
+    return this.#actorAt(...partsOfName(name));
   }
 
   topic(path, messages) {

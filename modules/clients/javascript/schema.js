@@ -15,6 +15,12 @@ export function toJson(params) {
   return JSON.stringify(prepared(params, "", 0));
 }
 
+// Returns a value as a URL's query has it: as JSON, but a string has no quotes.
+export function toText(value) {
+  const json = prepared(value, "", 0);
+  return typeof json === "string" ? json : JSON.stringify(json);
+}
+
 // Returns what JSON.stringify() is to write for a value. That is the value itself if nothing in it
 // needs converting. (With a replacer, JSON.stringify() would be several times slower.)
 function prepared(given, name, depth) {

@@ -7,6 +7,7 @@ export function typesOf(document) {
   const actors = {};
   const topics = {};
   const messages = {};
+  const indexes = {};
   const errors = new Set();
   const structs = new Map();
   // Defines a struct or an enum when it is first used, and returns its name.
@@ -19,9 +20,14 @@ export function typesOf(document) {
     return name;
   };
   const write = (schema, isResult) => typeOf(schema, isResult, named);
-  for (const [path, { post }] of Object.entries(document.paths)) {
-    if (post === undefined) continue; // This path is for reading a topic.
-    const [, kind, type, , method] = path.split("/");
+  for (const [path, { get, post }] of Object.entries(document.paths)) {
+    const [, kind, type, index, method] = path.split("/");
+    if (kind === "indexes") {
+      const [by, from] = ["by", "from"].map((name) => get.parameters.find((p) => p.name === name));
+      const order = from ? `; order: ${write(from.schema, false)}` : "";
+      (indexes[type] ??= []).push(`${index}: { by: Required<${write(schemaIn(by), false)}>${order} };`);
+    }
+    if (post === undefined) continue;
     const params = write(schemaIn(post.requestBody), false);
     if (kind === "topics") {
       (topics[type] ??= []).push(`${method}: ${params};`);
@@ -42,11 +48,13 @@ declare module "troupe-client" {
   interface Actors extends _Actors {}
   interface Topics extends _Topics {}
   interface TopicMessages extends _Messages {}
+  interface Indexes extends _Indexes {}
   interface Errors extends _Errors {}
 }
 interface _Actors {${members(actors, "Actor & ")}}
 interface _Topics {${members(topics, "")}}
 interface _Messages {${members(messages, "")}}
+interface _Indexes {${members(indexes, "")}}
 interface _Errors {${[...errors].join("")} }
 ${[...structs.values()].join("")}`;
 }
@@ -64,7 +72,7 @@ const imported = [
   ...["Actor", "Duration", "Method", "Ref"],
   ...["DurationParam", "MapParam", "RefParam", "SetParam"],
 ];
-const taken = new Set([...imported, "Array", "Date", "Map", "Set", "Uint8Array"]);
+const taken = new Set([...imported, "Array", "Date", "Map", "Required", "Set", "Uint8Array"]);
 // Names in schemas have no underscores.
 const identifier = (name) => (taken.has(name) ? `${name}_` : name.replace(/\W/g, "_"));
 

@@ -13,7 +13,7 @@ interface Twin $Troupe.actor(state = "TwinState") {
   lease @4 (timeout :UInt32) -> (timeout :UInt32) $Troupe.readOnly;
 }
 
-struct TwinState {
+struct TwinState $Troupe.index(by = "battery", order = "seen") {
   reported @0 :Troupe.Map(Text, Troupe.BoxedFloat64);
   places @1 :Troupe.Map(Troupe.BoxedInt64, Place) $Troupe.bigint;
   switches @2 :Troupe.Map(Troupe.BoxedBool, BoxedMode);

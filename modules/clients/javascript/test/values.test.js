@@ -18,6 +18,28 @@ test("large integers and actors go to a node and come back", needsNodes, async (
   assert.deepEqual(await jose.balance(), { balance: most - 2 });
 });
 
+test("an index finds actors by such values, page by page", needsNodes, async (t) => {
+  const cluster = await Cluster.start(t, "troupe-twin", { nodes: 1 });
+  const client = new Client(cluster.urls);
+  const keys = ["c", "é \\x41/&+", "a"];
+  const day = (i) => new Date(Date.UTC(2030, 0, i + 1));
+  await client.actor("Twin", "other").put({ twin: { battery: null } });
+  for (const [i, key] of keys.entries()) {
+    await client.actor("Twin", key).put({ twin: { battery: 80, seen: day(i) } });
+  }
+  const find = (options, battery = 80) => client.find("Twin", "byBattery", { battery }, options);
+  while ((await find()).keys.length < 3 || (await find({}, null)).keys.length < 1);
+  const first = await find({ descending: true, limit: 2 });
+  assert.deepEqual(first.keys, [keys[2], keys[1]]);
+  assert.deepEqual((await first.actors[1].get()).twin.seen, day(1));
+  const last = await find({ descending: true, after: first.next });
+  assert.deepEqual([last.keys, last.next], [[keys[0]], null]);
+  assert.deepEqual((await find({ from: day(1), until: day(2) })).keys, [keys[1]]);
+  assert.deepEqual((await find({}, null)).keys, ["other"]);
+  await assert.rejects(client.find("Twin", "byBattery"), { kind: "refused", message: /battery/ });
+  await assert.rejects(client.find("Twin", "byAge"), { kind: "refused", message: /byBattery/ });
+});
+
 test("maps, sets, optionals, times and durations", needsNodes, async (parent) => {
   const cluster = await Cluster.start(parent, "troupe-twin", { nodes: 1 });
   const twin = new Client(cluster.urls).actor("Twin", "a");

@@ -147,6 +147,10 @@ class PlainValues(unittest.TestCase):
     def setUp(self):
         self.twin = self.client.actor("Twin", self._testMethodName)
 
+    def troupe(self, *words):
+        command = [program("troupe"), *words, "--nodes", self.cluster.urls[0].removeprefix("http://")]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
     def test_come_back_as_they_were_sent(self):
         never = datetime.max.replace(tzinfo=timezone.utc)
         early = datetime(1, 1, 2, tzinfo=timezone.utc)
@@ -217,13 +221,34 @@ class PlainValues(unittest.TestCase):
             with self.subTest(state=state), self.assertRaisesRegex(BadRequest, error):
                 self.twin.put(twin=state)
 
+    def test_are_found_by_an_index_page_by_page(self):
+        keys = ["c", "é \\x41/&+", "a"]
+        days = [datetime(2030, 1, day, tzinfo=timezone.utc) for day in (1, 2, 3)]
+        twins = [self.client.actor("Twin", key) for key in keys]
+        for twin, day in zip(twins, days):
+            twin.put(twin={"battery": 41, "seen": day})
+
+        def find(**options):
+            return self.client.find("Twin", "byBattery", {"battery": 41}, **options)
+
+        while len(find().actors) < 3:
+            pass
+        first = find(descending=True, limit=2)
+        self.assertEqual(first.actors, [twins[2], twins[1]])
+        self.assertEqual(find(descending=True, after=first.next), ([twins[0]], None))
+        self.assertEqual(find(from_=days[1], until=days[2]).actors, [twins[1]])
+        words = ["find", "Twin", "byBattery", '{"battery": 41}', "--descending", "--limit=1"]
+        self.assertEqual(self.troupe(*words), "Twin/a\n")
+        self.assertEqual(self.troupe("indexes"), "Twin byBattery (battery; order seen) is complete\n")
+        self.troupe("indexes", "rebuild", "--yes")
+        self.assertEqual(find().actors, twins)
+        with self.assertRaisesRegex(BadRequest, "members battery"):
+            self.client.find("Twin", "byBattery")
+        with self.assertRaisesRegex(BadRequest, "no index byAge; expected byBattery"):
+            self.client.find("Twin", "byAge")
+
     def test_are_the_same_for_the_command_in_urls_and_in_conditions(self):
-        url = self.cluster.urls[0]
-
-        def troupe(*words):
-            command = [program("troupe"), *words, "--nodes", url.removeprefix("http://")]
-            return subprocess.run(command, capture_output=True, text=True, check=True).stdout
-
+        url, troupe = self.cluster.urls[0], self.troupe
         self.twin.get()  # Waits for the node.
         name = str(self.twin)
         state = {"reported": {"dew": 2}, "seen": "2031-01-01T00:00:00Z", "period": "1.500s"}

@@ -59,6 +59,15 @@ await twin.later({ by: "30" });
 // @ts-expect-error
 await twin.put({ twin: { reported: { heat: "hot" } } });
 
+const page = await client.find("Twin", "byBattery", { battery: null }, { from: new Date() });
+is<Ref<"Twin">[]>()(page.actors);
+// @ts-expect-error
+await client.find("Twin", "byBattery", {});
+// @ts-expect-error
+await client.find("Twin", "byBattery", { battery: 1 }, { from: 1 });
+// @ts-expect-error
+await client.find("Twin", "byColour", { battery: 1 });
+
 const topic = client.topic("Kinds", "a");
 is<number>()((await topic.echo({ int: 1 })).number);
 for await (const { method, params } of topic) {

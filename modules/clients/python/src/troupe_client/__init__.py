@@ -1,6 +1,6 @@
 """Calls the actors of a troupe cluster, from threads (Client) or coroutines (AsyncClient)."""
 
-from ._actor import Actor
+from ._actor import Actor, Page
 from ._client import AsyncClient, AsyncTopic, Client, Topic
 from ._errors import (
     BadRequest,
@@ -27,6 +27,7 @@ __all__ = [
     "NoAnswer",
     "NotAllowed",
     "Overloaded",
+    "Page",
     "Record",
     "Topic",
     "TroupeError",

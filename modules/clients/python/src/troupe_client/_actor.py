@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Callable, Dict, Optional
+from typing import Any, Callable, Dict, List, NamedTuple, Optional
 
 # Calls a method: area ("actors" or "topics"), type, key, method, parameters, time limit,
 # idempotency key.
@@ -64,6 +64,13 @@ class Actor(Named):
     """
 
     _area = "actors"
+
+
+class Page(NamedTuple):
+    """Some of the actors that an index has found, in its order. `next` is None on the last page."""
+
+    actors: List[Any]
+    next: Optional[str]
 
 
 def bytes_of(key: str) -> bytes:

@@ -9,10 +9,10 @@ import re
 import time
 from contextlib import suppress
 from numbers import Real
-from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
-from urllib.parse import quote
+from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Iterator, Mapping, Optional, cast
+from urllib.parse import quote, urlencode
 
-from ._actor import Actor, Named, bytes_of
+from ._actor import Actor, Named, Page, bytes_of
 from ._errors import CallFailed, DeclaredError, TroupeError, declared_error
 from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes, Request
@@ -40,9 +40,52 @@ class _Client:
         """Returns an `Actor`. Sends nothing: an actor exists as soon as it is called."""
         return Actor(self._start, type, key)
 
+    def find(
+        self,
+        type: str,
+        index: str,
+        by: Optional[Mapping[str, Any]] = None,
+        *,
+        descending: bool = False,
+        from_: Any = None,
+        until: Any = None,
+        limit: int = 100,
+        after: Optional[str] = None,
+        timeout: Optional[float] = None,
+    ) -> Any:
+        """Returns a `Page` of the actors whose states have the values `by`.
+
+        `from_` and `until` are values of the index's field `order`: the page begins with the one,
+        and ends before the other. `after` is the `next` of the page before.
+        """
+        values = {"by": by or {}, "from": from_, "until": until}
+        query = {"descending": descending, "limit": limit, "after": after}
+        return self._run(self._find, type, index, _given(values), _given(query), timeout)
+
     def _start(self, *call: Any) -> Any:
         """Makes a call: see _call()."""
+        return self._run(self._call, *call)
+
+    def _run(self, work: Callable[..., Coroutine[Any, Any, Any]], *arguments: Any) -> Any:
+        """Returns the result of the work, or something to await."""
         raise NotImplementedError
+
+    async def _find(
+        self,
+        type: str,
+        index: str,
+        values: Dict[str, Any],
+        query: Dict[str, Any],
+        timeout: Optional[float],
+    ) -> Page:
+        deadline = time.monotonic() + (self._timeout if timeout is None else _checked(timeout))
+        schema = await self._schema_with("indexes", type, index, deadline)
+        name, known = schema.find("indexes", type, index)
+        query.update(schema.to_json(known.params, values, f"{type}.{name}"))
+        texts = {part: one if isinstance(one, str) else _TO_JSON(one) for part, one in query.items()}
+        path = f"{_path('indexes', type, name)}?{urlencode(texts, quote_via=quote)}"
+        page = schema.from_json(known.results, await self._nodes.ask(Request("GET", path, deadline)))
+        return Page([one.actor for one in page.actors], page.next)
 
     async def _call(
         self,
@@ -170,8 +213,8 @@ class Client(_Client):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _start(self, *call: Any) -> Any:
-        return run(self._call(*call))
+    def _run(self, work: Callable[..., Coroutine[Any, Any, Any]], *arguments: Any) -> Any:
+        return run(work(*arguments))
 
 
 class AsyncClient(_Client):
@@ -210,11 +253,11 @@ class AsyncClient(_Client):
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    async def _start(self, *call: Any) -> Any:
+    async def _run(self, work: Callable[..., Coroutine[Any, Any, Any]], *arguments: Any) -> Any:
         if self._nodes.tokens.is_asking:
-            return await self._call(*call)
+            return await work(*arguments)
         async with cast(AsyncIo, self._nodes.io).turns:
-            return await self._call(*call)
+            return await work(*arguments)
 
 
 class Topic(Named):
@@ -271,6 +314,10 @@ class AsyncTopic(Named):
 
 def _path(area: str, type: str, key: str) -> str:
     return f"/{area}/{_quoted(type)}/{_quoted(key)}"
+
+
+def _given(values: Dict[str, Any]) -> Dict[str, Any]:
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def _quoted(text: str) -> str:

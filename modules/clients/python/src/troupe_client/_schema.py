@@ -49,7 +49,10 @@ def python_name(name: str, *reserved: str) -> str:
 
 
 class Schema:
-    """The types of a cluster. `methods` has them by ("actors", TYPE) and ("topics", TYPE)."""
+    """The types of a cluster. `methods` has them by ("actors", TYPE) and ("topics", TYPE).
+
+    Under ("indexes", TYPE), each index is a method with the parameters `by`, `from` and `until`.
+    """
 
     def __init__(self, openapi: Dict[str, Any], call: Call) -> None:
         """`call` calls the methods of actors to which results refer."""
@@ -61,6 +64,8 @@ class Schema:
         self.methods: Dict[Tuple[str, str], Dict[str, Method]] = {}
         for path, item in openapi["paths"].items():
             parts = path.split("/")  # Such as ["", "actors", "Counter", "{key}", "add"].
+            if parts[1] == "indexes":
+                self.methods.setdefault((parts[1], parts[2]), {})[parts[3]] = self._index(item["get"])
             if len(parts) != 5 or "post" not in item:
                 continue
             post = item["post"]
@@ -78,14 +83,15 @@ class Schema:
         return bool(methods) if method is None else method.rstrip("_") in methods
 
     def find(self, area: str, type_name: str, method: str) -> Tuple[str, Method]:
-        """Returns a method and its name in the schema. `area` is "actors" or "topics"."""
+        """Returns a method and its name in the schema."""
         methods = self.methods.get((area, type_name))
+        what, part = ("indexes of the type", "index") if area == "indexes" else ("the type", "method")
         if methods is None:
             types = (name for one, name in self.methods if one == area)
-            raise BadRequest(f"no node knows the type {type_name}; expected {one_of(types)}")
+            raise BadRequest(f"no node knows {what} {type_name}; expected {one_of(types)}")
         name = method
         if name not in methods:
-            name = schema_name(method, methods, f"type {type_name} has no method")
+            name = schema_name(method, methods, f"type {type_name} has no {part}")
         return name, methods[name]
 
     def to_json(self, kind: Type, value: Any, where: str) -> Any:
@@ -98,6 +104,15 @@ class Schema:
         The result may be made of the lists and dicts of `value`, which are changed for that.
         """
         return self._readers.read(kind, value)
+
+    def _index(self, get: Dict[str, Any]) -> Method:
+        fields = {
+            one["name"]: self._type(one["schema"] if "schema" in one else _json_schema(one))
+            for one in get["parameters"]
+            if one["name"] in ("by", "from", "until")
+        }
+        page = self._type(_json_schema(get["responses"]["200"]))
+        return Method(Type("struct", fields=fields), page, read_only=True)
 
     def _type(self, schema: Dict[str, Any]) -> Type:
         """Returns the type that a JSON schema of a node stands for."""

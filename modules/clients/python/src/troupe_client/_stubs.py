@@ -61,13 +61,14 @@ class _Module:
         self.parts: List[str] = []
         self._schema = schema
         self._names: Dict[Tuple[str, ...], str] = {}
-        for area, name in schema.methods:  # Programs write these names, so they are given first.
+        called = {what: one for what, one in schema.methods.items() if what[0] != "indexes"}
+        for area, name in called:  # Programs write these names, so they are given first.
             for flavour in _FLAVOURS:
                 suffix = "Topic" if area == "topics" else ""
                 self._claim((area, name, flavour), flavour + name + suffix)
         for name in schema.errors:
             self._claim(("error", name), name.removesuffix("Error") + "Error")
-        for (area, name), methods in schema.methods.items():
+        for (area, name), methods in called.items():
             for flavour in _FLAVOURS:
                 self._protocol(area, name, methods, flavour)
         for name, kind in schema.errors.items():
