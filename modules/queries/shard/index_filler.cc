@@ -48,13 +48,21 @@ void IndexFiller::Tick() {
           .eagerlyEvaluate(nullptr);
 }
 
-// Filling comes first, because lookups wait for it.
-std::optional<IndexFiller::Job> IndexFiller::FindJob(ServingShard& shard) {
+std::optional<IndexFiller::Job> IndexFiller::FindFilling(ServingShard& shard) {
   for (const KeptIndex& index : indexes_.all()) {
     if (index.edition() != 0 && indexes_.NumberOf(shard, index) &&
         indexes_.ProgressOf(shard, index.edition()).has_filled == 0)
       return Job{shard.id(), shard.commits.epoch(), index.edition()};
   }
+  return std::nullopt;
+}
+
+// Filling comes first, on all nodes, because lookups wait for it.
+std::optional<IndexFiller::Job> IndexFiller::FindJob(ServingShard& shard) {
+  const auto is_filling = [](const KeptIndex& index) {
+    return index.standing.stage == IndexStanding::Stage::kFilling;
+  };
+  if (std::ranges::any_of(indexes_.all(), is_filling)) return FindFilling(shard);
   for (const IndexProgress& progress : indexes_.ProgressOf(shard)) {
     if (indexes_.FindEdition(progress.edition) == nullptr)
       return Job{shard.id(), shard.commits.epoch(), progress.edition};

@@ -42,6 +42,7 @@ class IndexFiller {
   };
   using Visit = void (IndexFiller::*)(ServingShard&, const ActorId&, const StoredActor&);
 
+  std::optional<Job> FindFilling(ServingShard& shard);
   std::optional<Job> FindJob(ServingShard& shard);
   bool ProposeComplete(ServingShard& shard);
   ServingShard* ShardOf(const Job& job) const;  // Null if the job cannot go on.
