@@ -1,7 +1,8 @@
-"""The sides that copy a whole cluster of profiles once: backup, catch-up and restore. sides.py says what a side is."""
+"""The sides that go through all data once: backup, catch-up, restore and indexing. sides.py says what a side is."""
 
 import collections
 import contextlib
+import json
 import re
 import shutil
 import time
@@ -114,3 +115,25 @@ def postgres_restore(lab, cluster, shape):
     yield timed(lambda: cluster.run("pg_restore", "--dbname=postgres", cluster.folder / "dump"), cluster, shape)
     expect_all(cluster.ask("select count(*) from profiles"), shape)
     (cluster.folder / "dump").unlink()
+
+
+@side(Troupe, data.parcels)
+def troupe_indexing(lab, cluster, shape):
+    def is_complete():
+        return json.loads(output(*cluster.command("indexes", "--json"), check=True))["complete"]
+
+    def fill():
+        output(*cluster.command("indexes", "rebuild", "--yes"), check=True)
+        while not is_complete():
+            time.sleep(0.5)
+
+    yield timed(fill, cluster, shape)
+    found = output(*cluster.command("find", "Parcel", "byDepot", '{"depot": 7}'), check=True)
+    expect_all(2000 * len(found.split()), shape)
+    cluster.wait_until(lambda: seconds_until_quiet(cluster) < 0.1)  # The former entries are being deleted.
+
+
+@side(Postgres, data.postgres_parcels)
+def postgres_indexing(lab, cluster, shape):
+    cluster.ask("drop index by_depot")
+    yield timed(lambda: cluster.ask(data.POSTGRES_INDEX), cluster, shape)

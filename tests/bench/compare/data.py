@@ -112,3 +112,18 @@ def filled_once(data):
 
 
 many_profiles, postgres_many_profiles = filled_once(profiles), filled_once(postgres_profiles)
+
+PARCELS = 1_000_000
+POSTGRES_INDEX = "create index if not exists by_depot on parcels (depot, seen, id)"
+_postgres_parcels = table("parcels", "id % 2000 as depot, clock_timestamp() as seen, 0::bigint as scans, "
+                          "id || ' Station Road, Manchester' as address", "scans")
+
+
+def all_parcels(data, then=lambda cluster: None):
+    """All rows share a million parcels, even if they call only some."""
+    fill = filled_once(data).fill
+    return Data(lambda cluster, shape: (fill(cluster, Shape(keys=PARCELS)), then(cluster)), data.total)
+
+
+parcels = all_parcels(actors("Parcel"))
+postgres_parcels = all_parcels(_postgres_parcels, lambda cluster: cluster.ask(POSTGRES_INDEX))

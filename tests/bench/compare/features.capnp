@@ -102,3 +102,16 @@ struct LedgerState {
 
 interface Catalog extends(Entries) $Troupe.actor(state = "CounterState") {}  # Has a StateMap.
 interface Archive extends(Entries) $Troupe.actor(state = "CounterState") {}  # Has a DiskMap.
+
+interface Parcel $Troupe.actor(state = "ParcelState") {
+  fill @0 (id :UInt64) -> (value :UInt64);
+  scan @1 () -> (value :UInt64);  # Moves it in its index.
+  total @2 () -> (value :UInt64);  # The scans.
+  depot @3 () -> (value :UInt64) $Troupe.readOnly;
+}
+struct ParcelState $Troupe.index(by = "depot", order = "seen") {
+  depot @0 :UInt32;  # One of 2,000.
+  seen @1 :Troupe.Time;
+  scans @2 :UInt64;
+  address @3 :Text;
+}

@@ -144,6 +144,22 @@ class ProfileActor final : public Profile::Actor {
   Task<Person::Value> View() const override { co_return state_; }
 };
 
+class ParcelActor final : public Parcel::Actor {
+  Task<uint64_t> Fill(uint64_t id) override {
+    state_ = {.depot = static_cast<uint32_t>(id % 2000),
+              .seen = context().Now(),
+              .scans = 0,
+              .address = absl::StrCat(id, " Station Road, Manchester")};
+    co_return id;
+  }
+  Task<uint64_t> Scan() override {
+    state_.seen = context().Now();
+    co_return ++state_.scans;
+  }
+  Task<uint64_t> Total() override { co_return state_.scans; }
+  Task<uint64_t> Depot() const override { co_return state_.depot; }
+};
+
 class ShelfActor final : public Shelf::Actor {
   Task<void> Fill(uint32_t from, uint32_t to) override {
     if (from == 0) state_ = {};
@@ -255,7 +271,7 @@ int main(int argc, char** argv) {
   port.users.allow = {"Counter", "Shelf", "read News/*", "publish News/*"};
   troupe::Main main(argc, argv);
   main.With<troupe::PublicPort>(port).Host<troupe::Topic>().Know<News>();
-  main.Host<CounterActor>().Host<TellerActor>().Host<ProfileActor>();
+  main.Host<CounterActor>().Host<TellerActor>().Host<ProfileActor>().Host<ParcelActor>();
   return main.Host<ShelfActor>()
       .Host<LedgerActor>()
       .Host<CatalogActor>()

@@ -1,6 +1,6 @@
 """Times each feature of troupe through each interface, beside a peer, and lists the worst gap first.
 
-`./dev bench` runs this script in a network namespace. With the defaults, it takes about eight minutes, in which the
+`./dev bench` runs this script in a network namespace. With the defaults, it takes about twelve minutes, in which the
 machine should do nothing else. It exits with 1 if a row has failed, has miscounted its work, or has missed a goal.
 `./dev help` lists the other benchmarks.
 """

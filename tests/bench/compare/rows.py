@@ -261,8 +261,29 @@ def many_actors(count, smaller=None):
         yield from queries(shape)
 
 
+def indexes():
+    many = Shape(keys=data.PARCELS, size=20)
+    yield Row(f"fill an index of {many.keys:,} actors", [copies.troupe_indexing, copies.postgres_indexing],
+              many._replace(callers=1), [per_second(round(many.keys / 60))], "rate", "once")
+    yield Row("write that changes an index", [
+        client(Troupe, "Parcel.scan", data.parcels, adds=1, lingers=True),
+        postgres("update parcels set scans = scans + 1, seen = now() where id = $1", [[[KEY]]], data.postgres_parcels,
+                 adds=1)], by="rate")
+    read = f"read among {many.keys:,} actors"
+    yield Row(read, [client(Troupe, "Parcel.depot", data.parcels),
+                     postgres("select depot from parcels where id = $1", [[[KEY]]], data.postgres_parcels, answer=1)],
+              many, by="rate")
+    page = postgres("select id from parcels where depot = $1 order by seen desc limit 20", [[[PICK]]],
+                    data.postgres_parcels, answer=20)
+    yield Row("page of 20 from an index, C++", [client(Troupe, "Parcel.find", data.parcels, answer=20), page], many,
+              [rate_over_row(read, 0.5)], "rate")
+    request = f"GET /indexes/Parcel/byDepot?descending&limit=20&by=%7B%22depot%22:%22{PICK}%22%7D"
+    yield Row("page of 20 from an index, HTTP", [http(Troupe, request, data.parcels), page], many, by="rate")
+
+
 GROUPS = [list(rows) for rows in (counters_in_memory(), large_states(), values(), between_actors(), clients(),
-                                  encrypted(), durable(), curve(), many_actors(50_000), many_actors(500_000, 50_000))]
+                                  encrypted(), durable(), curve(), many_actors(50_000), many_actors(500_000, 50_000),
+                                  indexes())]
 
 # This row has no peer, and runs only if it is asked for. Its shape is that of each process.
 LASTING = Row("lasting writes by Python and JavaScript", [

@@ -93,6 +93,13 @@ Task<uint64_t> ListProfiles(const Job& job) {
   co_return page.actors.size();
 }
 
+Task<uint64_t> FindParcels(const Job& job) {
+  const troupe::IndexRange<absl::Time> newest{.descending = true, .limit = job.size()};
+  auto finding = troupe::Find<Parcel>(job.client).ByDepot(job.Pick(), newest);
+  const troupe::IndexPage page = co_await finding;
+  co_return page.keys.size();
+}
+
 // A work makes one call, and returns the number by which rows.py checks the answer.
 using Work = Task<uint64_t> (*)(const Job&);
 using Works = std::map<std::string, Work>;
@@ -131,6 +138,11 @@ Work WorkNamed(const std::string& name) {
       {"Profile.view", ViewProfile},
       {"Profile.count", CountProfiles},
       {"Profile.list", ListProfiles},
+      {"Parcel.fill", [](J job) { return job.To<Parcel>().Fill(static_cast<uint64_t>(job.key)); }},
+      {"Parcel.scan", [](J job) { return job.To<Parcel>().Scan(); }},
+      {"Parcel.total", [](J job) { return job.To<Parcel>().Total(); }},
+      {"Parcel.depot", [](J job) { return job.To<Parcel>().Depot(); }},
+      {"Parcel.find", FindParcels},
       {"Shelf.toggle", [](J job) { return job.To<Shelf>().Toggle(); }},
       {"Shelf.list", ListShelf},
       {"Shelf.sum", [](J job) { return job.To<Shelf>().Sum(job.items); }},
