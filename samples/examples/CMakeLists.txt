@@ -4,7 +4,8 @@ add_library(examples_schemas STATIC)
 troupe_schema(examples_schemas guide.capnp patterns.capnp ../bank/bank.capnp ../shop/shop.capnp
   ../trade/trade.capnp)
 target_include_directories(examples_schemas PUBLIC . ../bank ../shop ../trade)
-target_link_libraries(examples_schemas PUBLIC troupe::client troupe::workflows PRIVATE troupe_flags)
+target_link_libraries(examples_schemas PUBLIC troupe::client troupe::queries troupe::workflows
+  PRIVATE troupe_flags)
 target_precompile_headers(examples_schemas REUSE_FROM troupe_precompiled)
 troupe_join_sources(examples_schemas)
 troupe_generate_early(examples_schemas)

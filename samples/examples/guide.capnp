@@ -160,3 +160,24 @@ struct DeviceState {
     battery @3 :UInt8;
   }
 }
+
+# ---- indexes.md and inspect.md
+
+interface Meal $Troupe.actor(state = "MealState") {
+  order @0 (restaurant :Text, cents :UInt32) -> ();
+  deliver @1 () -> ();
+}
+struct MealState $Troupe.index(by = "restaurant, status", order = "orderedAt") {
+  restaurant @0 :Text;
+  status @1 :MealStatus;
+  orderedAt @2 :Troupe.Time;
+  cents @3 :UInt32;
+}
+enum MealStatus {
+  open @0;
+  delivered @1;
+}
+
+interface Restaurant $Troupe.actor() {
+  openMeals @0 (after :Text) -> (meals :List(Text), next :Text) $Troupe.readOnly;
+}

@@ -5,6 +5,7 @@
 #include "guide/calls.h"
 #include "guide/failure.h"
 #include "guide/groups.h"
+#include "guide/indexes.h"
 #include "guide/later.h"
 #include "guide/schemas.h"
 #include "guide/state.h"
@@ -19,7 +20,7 @@
 #include "patterns/rate_limiter.h"
 #include "patterns/saga.h"
 #include "patterns/scheduled_job.h"
-#include "patterns/secondary_index.h"
+#include "patterns/unique_value.h"
 #include "product.h"
 #include "troupe/actors/main.h"
 
@@ -37,6 +38,7 @@ int main(int argc, char** argv) {
   node.Host<AuctionActor>().Host<DigestActor>().Host<LampActor>();
   node.Host<NotepadActor>({.idle_timeout = absl::Minutes(1)});
   node.Host<GaugeActor>().Host<ArchiveActor>().Host<LogFileActor>().Host<DeviceActor>();
+  node.Host<MealActor>().Host<RestaurantActor>();
   node.Host<CatalogActor>().Host<troupe::Group>();
   node.Host<DonationActor>().Host<InboxActor>().Host<SubscriptionActor>();
 
@@ -44,7 +46,7 @@ int main(int argc, char** argv) {
   node.Host<VendorActor>().Host<TravelerActor>();
   node.Host<RateLimiterActor>({.expire_after = absl::Minutes(10)});
   node.Host<StockCheckActor>();
-  node.Host<MemberActor>().Host<CityIndexActor>().Host<EmailIndexActor>();
+  node.Host<MemberActor>().Host<EmailIndexActor>();
   node.Host<LikeStripeActor>().Host<LikeTotalActor>();
   node.Host<GameActor>({.expire_after = absl::Hours(24)}).Host<troupe::Topic>().Know<GameEvents>();
   node.Host<InletActor>().Host<MeterActor>().Host<OutletActor>();

@@ -42,23 +42,12 @@ struct StockCheckState {
   low @3 :List(Text);
 }
 
-# ---- secondary-index.md
+# ---- unique-value.md
 
 interface Member $Troupe.actor(state = "MemberState") {
-  moveTo @0 (city :Text) -> ();
-  setEmail @1 (email :Text) -> () $Troupe.throws(["EmailTaken"]);
+  setEmail @0 (email :Text) -> () $Troupe.throws(["EmailTaken"]);
 }
-struct MemberState {
-  city @0 :Text;
-  email @1 :Text;
-}
-
-interface CityIndex $Troupe.actor(state = "CityIndexState") {
-  add @0 (member :Text) -> ();
-  remove @1 (member :Text) -> ();
-  list @2 (after :Text) -> (members :List(Text)) $Troupe.readOnly;
-}
-struct CityIndexState {}
+struct MemberState { email @0 :Text; }
 
 interface EmailIndex $Troupe.actor(state = "EmailIndexState") {
   claim @0 (member :Text) -> () $Troupe.throws(["EmailTaken"]);

@@ -3,6 +3,7 @@
 
 #include "cart.h"
 #include "guide/failure.h"
+#include "guide/indexes.h"
 #include "guide/later.h"
 #include "guide/state.h"
 #include "product.h"
@@ -203,4 +204,16 @@ TEST(Dispatcher, CanHearOfANode) {
   EXPECT_THAT(harness.Watched(dispatcher), ElementsAre("node a"));
   harness.NotifyNode(dispatcher, "a");
   EXPECT_THAT(harness.Saved<DispatcherState>(dispatcher).waiting, ElementsAre("a"));
+}
+
+TEST(Restaurant, ListsAMealAsSoonAsItIsOrdered) {
+  Harness harness({.nodes = 3});
+  harness.Host<MealActor>();
+  harness.Host<RestaurantActor>();
+  harness.Await(harness.Get<Meal>("m1").Order("roma", 900));
+  EXPECT_THAT(harness.Await(harness.Get<Restaurant>("roma").OpenMeals("")).meals,
+              ElementsAre("m1"));
+  harness.Await(harness.Get<Meal>("m1").Deliver());
+  auto open = troupe::Find<Meal>(harness).ByRestaurantAndStatus("roma", MealStatus::OPEN);
+  EXPECT_THAT(harness.Await(std::move(open)).keys, IsEmpty());
 }

@@ -6,7 +6,7 @@
 #include "patterns/rate_limiter.h"
 #include "patterns/saga.h"
 #include "patterns/scheduled_job.h"
-#include "patterns/secondary_index.h"
+#include "patterns/unique_value.h"
 #include "product.h"
 #include "troupe/testing/fuzzer.h"
 
@@ -76,24 +76,16 @@ TEST(ScheduledJob, SkipsARunWhileTheLastOneGoesOn) {
   EXPECT_EQ(harness.Saved<StockCheckState>(job).skipped, 2u);
 }
 
-TEST(SecondaryIndex, AgreesWithTheMembers) {
+TEST(UniqueValue, AgreesWithTheMembers) {
   Fuzzer fuzzer({.seeds = 15});
   fuzzer.Host<MemberActor>();
-  fuzzer.Host<CityIndexActor>();
   fuzzer.Host<EmailIndexActor>();
-  fuzzer.Do("move", [](Scenario& scenario) -> Task<void> {
-    co_await scenario.Any<Member>().MoveTo(scenario.Any<CityIndex>().key());
-  });
   fuzzer.Do("set email", [](Scenario& scenario) -> Task<void> {
     co_await scenario.Any<Member>().SetEmail(scenario.Any<EmailIndex>().key());
   });
   fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
     for (auto member : scenario.All<Member>()) {
       const auto state = co_await scenario.Saved<MemberState>(member);
-      for (auto city : scenario.All<CityIndex>()) {
-        const auto listed = co_await city.List("");
-        EXPECT_EQ(std::ranges::count(listed, member.key()), city.key() == state.city ? 1 : 0);
-      }
       for (auto email : scenario.All<EmailIndex>()) {
         const std::string owner = co_await email.Owner();
         EXPECT_EQ(owner == member.key(), email.key() == state.email);
