@@ -206,14 +206,16 @@ TEST(Dispatcher, CanHearOfANode) {
   EXPECT_THAT(harness.Saved<DispatcherState>(dispatcher).waiting, ElementsAre("a"));
 }
 
-TEST(Restaurant, ListsAMealAsSoonAsItIsOrdered) {
+TEST(Restaurant, ListsAMealUntilItIsDelivered) {
   Harness harness({.nodes = 3});
   harness.Host<MealActor>();
   harness.Host<RestaurantActor>();
   harness.Await(harness.Get<Meal>("m1").Order("roma", 900));
+  harness.Advance(absl::Milliseconds(100));
   EXPECT_THAT(harness.Await(harness.Get<Restaurant>("roma").OpenMeals("")).meals,
               ElementsAre("m1"));
   harness.Await(harness.Get<Meal>("m1").Deliver());
+  harness.Advance(absl::Milliseconds(100));
   auto open = troupe::Find<Meal>(harness).ByRestaurantAndStatus("roma", MealStatus::OPEN);
   EXPECT_THAT(harness.Await(std::move(open)).keys, IsEmpty());
 }
