@@ -113,7 +113,7 @@ void AddListFlags(Flags& flags, ListFlags& list) {
                "With actors ls and workflows: how many to show. 0 shows all.");
   flags.Switch("state", list.state, "With actors ls: also shows the states.");
   flags.Text("status", "STATUS", list.status,
-             "With actors workflows: running, stuck, completed, failed or cancelled.");
+             "With actors workflows: running, failing, stuck, completed, failed or cancelled.");
 }
 
 }  // namespace

@@ -7,6 +7,20 @@
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {
+namespace {
+
+struct HostedWorkflows {
+  WorkflowCaller caller = nullptr;
+  std::optional<absl::Duration> keep_histories = std::nullopt;
+};
+
+HostedWorkflows HostedWorkflowsOf(const ActorType& type) {
+  const auto found = type.of_modules.find(Workflows::kTable);
+  if (found == type.of_modules.end()) return {};
+  return std::any_cast<const HostedWorkflows&>(found->second);
+}
+
+}  // namespace
 
 void MarkMethods(ActorType& type) {
   for (auto& [key, method] : type.methods) {
@@ -19,16 +33,18 @@ void MarkMethods(ActorType& type) {
   }
 }
 
-void AddToType(ActorType& type, WorkflowCaller caller) {
+void AddToType(ActorType& type, WorkflowCaller caller,
+               std::optional<absl::Duration> keep_histories) {
   MarkMethods(type);
-  type.of_modules[Workflows::kTable] = caller;
+  type.of_modules[Workflows::kTable] = HostedWorkflows{caller, keep_histories};
   const auto& schemas = recorded::Schemas();
   type.stored.by_id.insert(type.stored.by_id.end(), schemas.begin(), schemas.end());
 }
 
-WorkflowCaller CallerOf(const ActorType& type) {
-  const auto found = type.of_modules.find(Workflows::kTable);
-  return found == type.of_modules.end() ? nullptr : std::any_cast<WorkflowCaller>(found->second);
+WorkflowCaller CallerOf(const ActorType& type) { return HostedWorkflowsOf(type).caller; }
+
+std::optional<absl::Duration> KeepHistoriesOf(const ActorType& type) {
+  return HostedWorkflowsOf(type).keep_histories;
 }
 
 }  // namespace troupe::workflows

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
+#include "absl/time/time.h"
 #include "capnp/any.h"
 #include "troupe/runtime/task.h"
 
@@ -27,9 +29,12 @@ using WorkflowCaller = Task<void> (*)(Steps& steps, uint64_t interface_id, uint1
 // Tells the core how to treat the calls of signals, of results and of HasWorkflows.
 void MarkMethods(ActorType& type);
 
-// Does that, too, and adds what a type needs to run its workflows.
-void AddToType(ActorType& type, WorkflowCaller caller);
+// Does that, too, and adds what a type needs to run its workflows. `keep_histories` is the
+// kKeepHistories of the actor's class.
+void AddToType(ActorType& type, WorkflowCaller caller,
+               std::optional<absl::Duration> keep_histories);
 
 WorkflowCaller CallerOf(const ActorType& type);  // Null if the type has no workflows.
+std::optional<absl::Duration> KeepHistoriesOf(const ActorType& type);
 
 }  // namespace troupe::workflows

@@ -38,8 +38,7 @@ struct RecordedRequest {
   // Returns true if an attempt that begins at `now` might make the service do its work twice.
   bool MayBeForgotten(absl::Time now) const;
 
-  // Returns the method, the path and the body for an operator. It leaves out the headers, and hides
-  // each value whose name suggests a secret.
+  // Returns the method, the path and the body for an operator, as ShowRequest() does.
   std::string Show() const;
 };
 

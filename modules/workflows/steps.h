@@ -23,6 +23,7 @@ class WebPlace;
 namespace troupe::workflows {
 
 class Steps;
+struct StepDetails;
 
 // Whether a step has changed something, which decides whether its compensation runs.
 using Effect = OutsideEffect;
@@ -33,6 +34,9 @@ struct Attempted {
   Effect effect = Effect::kTaken;                // Of all attempts so far.
   std::shared_ptr<const Error> error = nullptr;  // Null if it has a value.
   std::optional<Retry> retry = std::nullopt;     // If set, the error is temporary.
+  // For operators, if a service has answered: its status, and its body without credentials.
+  uint16_t status = 0;
+  std::string answer = {};
 };
 
 // How an effect is attempted.
@@ -40,6 +44,8 @@ struct Attempt {
   std::function<kj::Promise<Attempted>(Host& host, std::string key, EarlierAttempts earlier)> make;
   // Waits until an attempt may begin. Null if it always may.
   std::function<Task<kj::Own<WebPlace>>(Host& host)> wait_for_place = nullptr;
+  // Says what operators should see of it. Only a new step calls this. May be null.
+  std::function<void(StepDetails& details)> describe = nullptr;
 };
 
 // A compensation. Its kind, name and arguments go into the history.

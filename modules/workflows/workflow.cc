@@ -12,6 +12,8 @@
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/type_name.h"
 #include "troupe/workflows/recorded_request.h"
+#include "troupe/workflows/redaction.h"
+#include "troupe/workflows/step_details.h"
 
 namespace troupe {
 namespace {
@@ -30,9 +32,10 @@ Attempted ErrorOfEffect(kj::Exception error, Effect effect, std::optional<Retry>
   return {.effect = effect, .error = std::make_shared<Error>(kj::mv(error)), .retry = retry};
 }
 
-kj::Exception Refusal(const std::string& url, const WebAnswer& answer) {
-  return Failed(absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
-                             answer.body.substr(0, 200)));
+kj::Exception Refusal(const WebRequest& request, const WebAnswer& answer) {
+  const std::string body = workflows::CutText(workflows::ShowAnswer(request, answer), 200);
+  return Failed(absl::StrCat(WithoutSecrets(request.url), " answered ", answer.status,
+                             body.empty() ? "" : ": ", body));
 }
 
 // A client has chosen the texts, and a malformed header would make the request fail.
@@ -57,6 +60,18 @@ struct Purpose {
   absl::Time noted_at = absl::InfiniteFuture();  // Of a compensation.
 };
 
+Attempted EndOfAttempt(const WebRequest& request, const WebAttempt& attempt,
+                       const AttemptVerdict& verdict, const Purpose& purpose, uint32_t failures) {
+  if (!attempt.answer) return ErrorOfEffect(ErrorOfAttempt(attempt), verdict.effect, verdict.retry);
+  const WebAnswer& answer = *attempt.answer;
+  Attempted out = verdict.retry
+                      ? ErrorOfEffect(Refusal(request, answer), verdict.effect, verdict.retry)
+                      : purpose.judge(answer, verdict, failures);
+  out.status = static_cast<uint16_t>(answer.status);
+  out.answer = workflows::ShowAnswer(request, answer);
+  return out;
+}
+
 kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
                               Purpose purpose) {
   if (request.give_up_after) policy.give_up_after = *request.give_up_after;
@@ -68,9 +83,15 @@ kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, Retry
       request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);
   const std::string name = "request to " + WithoutSecrets(request.url);
   auto wait = [url = request.url](Host& host) { return WebClient::Of(host).WaitForPlace(url); };
-  auto make = [request = std::move(request), purpose, lifetime = policy.key_lifetime](
+  const auto shared = std::make_shared<const WebRequest>(std::move(request));
+  auto describe = [shared](workflows::StepDetails& details) {
+    workflows::ShownRequest shown = workflows::ShowRequest(*shared);
+    details.request = std::move(shown.line);
+    details.arguments = std::move(shown.body);
+  };
+  auto make = [shared, purpose, lifetime = policy.key_lifetime](
                   Host& host, std::string key, EarlierAttempts earlier) -> kj::Promise<Attempted> {
-    if (!request.may_retry && earlier.may_have_left) return Failed(kNotSentAgain);
+    if (!shared->may_retry && earlier.may_have_left) return Failed(kNotSentAgain);
     if (WebClient::Of(host).IsOfOriginal(purpose.noted_at))
       return ErrorOfEffect(Failed(kNotSentByCopy), Effect::kNone);
     if (purpose.key_used_since) {
@@ -79,19 +100,16 @@ kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, Retry
             "the request is not sent again, because the service may have forgotten its key");
       earlier.may_have_left = true;
     }
-    WebRequest sent = request;
+    WebRequest sent = *shared;
     if (FindHeader(sent.headers, kIdempotencyKeyHeader).empty())
       sent.headers.emplace_back(kIdempotencyKeyHeader, key);
-    auto ended = [&host, url = request.url, judge = purpose.judge, earlier](WebAttempt&& attempt) {
+    auto ended = [&host, shared, purpose, earlier](WebAttempt&& attempt) {
       const AttemptVerdict verdict = JudgeAttempt(attempt, earlier, ClusterClock::Of(host).Now());
-      if (attempt.answer && !verdict.retry)
-        return judge(*attempt.answer, verdict, earlier.failures);
-      return ErrorOfEffect(attempt.answer ? Refusal(url, *attempt.answer) : ErrorOfAttempt(attempt),
-                           verdict.effect, verdict.retry);
+      return EndOfAttempt(*shared, attempt, verdict, purpose, earlier.failures);
     };
     return WebClient::Of(host).Attempt(std::move(sent)).AsPromise().then(std::move(ended));
   };
-  return steps.Perform(name, what, policy, {std::move(make), std::move(wait)});
+  return steps.Perform(name, what, policy, {std::move(make), std::move(wait), std::move(describe)});
 }
 
 // All attempts belong to one step, and so have one key. Otherwise a service might refund twice.
@@ -99,7 +117,7 @@ Task<void> SendUndo(workflows::Steps& steps, const std::string& arguments, Retry
                     Effect of_step) {
   const RecordedRequest undo = RecordedRequest::Decode(arguments);
   policy.key_lifetime = undo.key_lifetime;
-  auto judge = [of_step, url = undo.request.url](const WebAnswer& answer,
+  auto judge = [of_step, request = undo.request](const WebAnswer& answer,
                                                  const AttemptVerdict& verdict, uint32_t failures) {
     const unsigned status = answer.status;
     const bool finds_nothing = status == 404 || status == 410;
@@ -107,7 +125,7 @@ Task<void> SendUndo(workflows::Steps& steps, const std::string& arguments, Retry
     std::optional<Retry> retry;
     if (!verdict.says_final && failures + 1 < workflows::kUndoAttempts)
       retry = Retry{workflows::PauseOfUndo(failures)};
-    return ErrorOfEffect(Refusal(url, answer), status < 400 ? Effect::kUnknown : verdict.effect,
+    return ErrorOfEffect(Refusal(request, answer), status < 400 ? Effect::kUnknown : verdict.effect,
                          retry);
   };
   return Send(steps, undo.request, policy, {judge, undo.key_used_since, undo.noted_at})
@@ -201,7 +219,10 @@ kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::stri
         .then([ended] { return std::move(*ended); }, retry);
   };
   const std::string shown = absl::StrCat("effect \"", std::string(name), "\"");
-  return steps_.Perform(shown, shown + tag, policy, {std::move(attempt)});
+  workflows::Attempt how{std::move(attempt)};
+  if (tag != recorded::TagOf<void>())
+    how.describe = [tag](workflows::StepDetails& details) { details.tag = tag; };
+  return steps_.Perform(shown, shown + tag, policy, std::move(how));
 }
 
 Task<void> Workflow::Sleep(absl::Duration time) {

@@ -426,7 +426,10 @@ class Workflows final : public Module, public ChecksRows {
   static constexpr TableId kTable = 7;
 
   // An actor remembers a workflow and its result for so long after its end. In that time, a plain
-  // start with the same id does nothing.
+  // start with the same id does nothing. It keeps the history for as long, unless its class says
+  // otherwise:
+  //
+  //   static constexpr absl::Duration kKeepHistories = absl::Hours(90 * 24);
   explicit Workflows(absl::Duration kept = absl::Hours(24)) : kept_(kept) {}
 
   TableId table() const override { return kTable; }

@@ -72,13 +72,17 @@ std::string WorkflowMembersText(const Interface& interface) {
                    "  ");
   }
   return out + "  using Workflow = ::troupe::WorkflowOf<" + interface.type + ">;\n" +
+         "  // To keep the histories of ended workflows for another time than a day, give your "
+         "class\n"
+         "  // a public absl::Duration of this name.\n"
+         "  static constexpr ::std::nullopt_t kKeepHistories = ::std::nullopt;\n" +
          SuccessorText(interface) +
          "  template <typename Self_>\n"
          "  static ::troupe::Task<void> CallWorkflow(::troupe::workflows::Steps& steps_,\n"
          "      uint64_t interface_, uint16_t method_, ::capnp::AnyStruct::Reader any_);\n"
          "  template <typename Self_>\n"
          "  static void AddToType_(::troupe::ActorType& type_) {\n"
-         "    ::troupe::workflows::AddToType(type_, &CallWorkflow<Self_>);\n"
+         "    ::troupe::workflows::AddToType(type_, &CallWorkflow<Self_>, Self_::kKeepHistories);\n"
          "  }\n";
 }
 

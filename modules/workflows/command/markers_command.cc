@@ -105,19 +105,19 @@ void PrintMarkers(const ClusterState& map, const HostedType& type, OpenWorkflows
 }
 
 int ListMarkers(Connection& connection, const CallCommand& command) {
-  WorkflowListing listing{.type = std::nullopt, .actors = {}, .status = ""};
+  WorkflowFilter filter;
   if (!command.words.empty())
-    listing.type = TypeOfMarkers(command.words[0], *ClientAccess(connection.client).map());
+    filter.type = TypeOfMarkers(command.words[0], *ClientAccess(connection.client).map());
   // One pass over all statuses, because a workflow may change its status between two passes.
   std::map<uint64_t, OpenWorkflows> open;
   const auto add = [&open](const ActorId& actor, schema::WorkflowInfo::Reader info) {
     if (info.getStatus() <= schema::WorkflowInfo::Status::STUCK) open[actor.type].Add(info);
   };
   // Counts that lack some workflows would say that a path is free which is not.
-  if (const int code = ForEachWorkflow(connection, command, listing, add)) return code;
+  if (const int code = ForEachWorkflow(connection, command, filter, 0, add)) return code;
   const SharedMap map = ClientAccess(connection.client).map();
   for (const HostedType& type : map->types) {
-    if (listing.type.value_or(type.id) == type.id)
+    if (filter.type.value_or(type.id) == type.id)
       PrintMarkers(*map, type, open[type.id], command.cluster);
   }
   return 0;

@@ -1,20 +1,23 @@
-// The command `troupe workflows`, which retries stuck workflows at once, or lets them fail.
+// The command `troupe workflows`, which shows workflows, retries stuck ones, or lets them fail.
 #include <deque>
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client_access.h"
-#include "troupe/actors/names/actor_name.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/workflows/step_details.h"
 #include "workflow_search.h"
 
 namespace troupe {
 namespace {
 
 constexpr char kStuckEntry[] = R"(
+  workflows show [WHICH] ID
+                           shows the workflows with this id: their arguments, steps and result.
+                           WHICH is TYPE/KEY, TYPE/PREFIX* or *, which is the default
   workflows retry WHICH [ID]
-                           tries stuck workflows again now. WHICH is TYPE/KEY, TYPE/PREFIX* or *
+                           tries stuck and failing workflows again now
   workflows fail WHICH [ID]
                            lets stuck workflows fail, so that they compensate; needs --yes)";
 
@@ -26,12 +29,19 @@ struct StuckWorkflow {
 };
 
 absl::Status CheckStuckWords(const std::vector<std::string>& words, bool confirmed) {
-  if (words.size() < 2 || words.size() > 3 || (words[0] != "retry" && words[0] != "fail") ||
+  const bool shows = !words.empty() && words[0] == "show";
+  if (shows && (words.size() != 3 || words[2].empty())) {
+    return absl::InvalidArgumentError(
+        "workflows show: expected an id, perhaps after TYPE/KEY, TYPE/PREFIX* or *");
+  }
+  if (words.size() < 2 || words.size() > 3 ||
+      (!shows && words[0] != "retry" && words[0] != "fail") ||
       (words[1] != "*" && words[1].find('/') == std::string::npos)) {
     return absl::InvalidArgumentError(
-        "workflows: expected retry or fail, then TYPE/KEY, TYPE/PREFIX* or *, and perhaps an id");
+        "workflows: expected show, retry or fail, then TYPE/KEY, TYPE/PREFIX* or *, and perhaps an "
+        "id");
   }
-  if (words[0] == "retry" || confirmed) return absl::OkStatus();
+  if (words[0] != "fail" || confirmed) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "workflows: a workflow that fails undoes its steps, and no later build can continue it; add "
       "--yes to confirm this");
@@ -40,22 +50,22 @@ absl::Status CheckStuckWords(const std::vector<std::string>& words, bool confirm
 // Returns the exit code of the search.
 int FindStuck(Connection& connection, const CallCommand& command, std::vector<StuckWorkflow>& out) {
   const std::string& which = command.words[1];
-  const bool is_pattern = which.ends_with('*');
-  WorkflowListing listing{.type = std::nullopt, .actors = {}, .status = "stuck"};
-  if (which != "*") {
-    const auto first = ActorNamed(which.substr(0, which.size() - (is_pattern ? 1 : 0)),
-                                  *ClientAccess(connection.client).map());
-    if (!first.ok()) Throw(Unimplemented(std::string(first.status().message())));
-    listing.type = first->type;
-    listing.actors.prefix = first->key;
-  }
+  const SharedMap map = ClientAccess(connection.client).map();
+  WorkflowFilter filter = FilterOfActors(which, *map);
   const auto add = [&](const ActorId& actor, schema::WorkflowInfo::Reader info) {
     const std::string id = info.getId().cStr();
-    if ((is_pattern || actor.key == listing.actors.prefix) &&
+    // A stuck workflow may be failing, too.
+    if (filter.status == "failing" && info.getStatus() == schema::WorkflowInfo::Status::STUCK)
+      return;
+    if ((which.ends_with('*') || actor.key == filter.prefix) &&
         (command.words.size() == 2 || id == command.words[2]))
       out.push_back({actor, id});
   };
-  return ForEachWorkflow(connection, command, listing, add);
+  filter.status = "stuck";
+  const int code = ForEachWorkflow(connection, command, filter, 0, add);
+  if (command.words[0] != "retry" || map->format_level < workflows::kLevelOfDetails) return code;
+  filter.status = "failing";
+  return std::max(code, ForEachWorkflow(connection, command, filter, 0, add));
 }
 
 // Resolves to false if the workflow has gone on since it was found.
@@ -84,10 +94,14 @@ int RunStuckCommand(const std::vector<std::string>& arguments) {
   });
   absl::Status read = flags.Read(arguments);
   read.Update(CheckTimeout(command));
+  if (command.words.size() == 2 && command.words[0] == "show")
+    command.words.insert(command.words.begin() + 1, "*");
   read.Update(CheckStuckWords(command.words, confirmed));
   if (!read.ok()) return RefuseArguments(read);
 
   Connection connection(command.cluster);
+  if (command.words[0] == "show")
+    return ShowWorkflows(connection, command, command.words[1], command.words[2]);
   std::vector<StuckWorkflow> stuck;
   int code = FindStuck(connection, command, stuck);
   uint64_t count = 0;

@@ -5,8 +5,8 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/rpc/status.h"
 
@@ -18,24 +18,24 @@ constexpr size_t kActorsAskedAtOnce = 64;    // Bounds the memory of the answers
 
 class WorkflowSearch {
  public:
-  WorkflowSearch(Connection& connection, const CallCommand& command, const WorkflowListing& listing,
-                 const VisitWorkflow& visit)
+  WorkflowSearch(Connection& connection, const CallCommand& command, const WorkflowFilter& filter,
+                 uint64_t limit, const VisitWorkflow& visit)
       : connection_(connection),
         command_(command),
-        listing_(listing),
+        filter_(filter),
         visit_(visit),
         map_(ClientAccess(connection.client).map()),
-        left_(listing.limit == 0 ? UINT64_MAX : listing.limit) {}
+        left_(limit == 0 ? UINT64_MAX : limit) {}
 
   int Run() {
     JsonCalls calls(
         ClientAccess(connection_.client).Origin(), [this] { return map_; }, nullptr);
     for (const HostedType& type : map_->types) {
-      if (listing_.type ? type.id != *listing_.type : type.retired) continue;
+      if (filter_.type ? type.id != *filter_.type : type.retired) continue;
       Try([&] {
         if (calls.SchemaOf(type.id).wait(connection_.wait_scope())->Find("listWorkflows"))
           return VisitType(type.id);
-        if (listing_.type) Throw(Failed(absl::StrCat("type ", type.name, " has no workflows")));
+        if (filter_.type) Throw(Failed(absl::StrCat("type ", type.name, " has no workflows")));
       });
     }
     return code_;
@@ -52,19 +52,10 @@ class WorkflowSearch {
   }
   bool WantsMore() const { return left_ > 0 && std::cout; }
 
-  ActorQuery Query() const {
-    std::vector<std::string> tests =
-        listing_.status.empty() ? ListedStatuses() : std::vector{listing_.status};
-    for (std::string& test : tests) test.insert(0, "$workflows contains ");
-    ActorQuery query = listing_.actors;
-    const std::string any = absl::StrJoin(tests, " or ");
-    query.where = query.where.empty() ? any : absl::StrCat("(", any, ") and (", query.where, ")");
-    return query;
-  }
-
   void VisitType(uint64_t type) {
-    for (ActorQuery query = Query(); WantsMore();) {
-      query.limit = std::min<uint64_t>(left_, kPageActorsMax);
+    for (ActorQuery query = ActorsWithWorkflows(filter_, *map_); WantsMore();) {
+      // Many of the actors that may have an id do not.
+      query.limit = filter_.id.empty() ? std::min<uint64_t>(left_, kPageActorsMax) : kPageActorsMax;
       const ActorPage page = ActorQueries(connection_.client)
                                  .List(type, query, OptionsOf(command_))
                                  .Wait(connection_.wait_scope());
@@ -84,7 +75,8 @@ class WorkflowSearch {
                                                  OptionsOf(command_))
                        .listWorkflowsRequest();
     request.setAfter(after.c_str());
-    request.setStatus(listing_.status.c_str());
+    request.setStatus(filter_.status.c_str());
+    if (!filter_.id.empty()) request.setId(filter_.id.c_str());
     request.setLimit(static_cast<uint16_t>(std::min(left_, kWorkflowsAtOnce)));
     return request.send();
   }
@@ -105,7 +97,7 @@ class WorkflowSearch {
 
   Connection& connection_;
   const CallCommand& command_;
-  const WorkflowListing& listing_;
+  const WorkflowFilter& filter_;
   const VisitWorkflow& visit_;
   const SharedMap map_;
   uint64_t left_;  // How many workflows may still be visited.
@@ -114,19 +106,17 @@ class WorkflowSearch {
 
 }  // namespace
 
-std::vector<std::string> ListedStatuses() {
-  using Status = schema::WorkflowInfo::Status;
-  std::vector<std::string> names;
-  for (const auto one : capnp::Schema::from<Status>().getEnumerants()) {
-    if (Status{one.getOrdinal()} != Status::ENDING)
-      names.emplace_back(one.getProto().getName().cStr());
-  }
-  return names;
+WorkflowFilter FilterOfActors(const std::string& which, const ClusterState& map) {
+  if (which == "*") return {};
+  const auto first =
+      ActorNamed(which.substr(0, which.size() - (which.ends_with('*') ? 1 : 0)), map);
+  if (!first.ok()) Throw(Unimplemented(std::string(first.status().message())));
+  return {.type = first->type, .prefix = first->key};
 }
 
 int ForEachWorkflow(Connection& connection, const CallCommand& command,
-                    const WorkflowListing& listing, const VisitWorkflow& visit) {
-  return WorkflowSearch(connection, command, listing, visit).Run();
+                    const WorkflowFilter& filter, uint64_t limit, const VisitWorkflow& visit) {
+  return WorkflowSearch(connection, command, filter, limit, visit).Run();
 }
 
 }  // namespace troupe

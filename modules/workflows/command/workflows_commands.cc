@@ -1,9 +1,7 @@
 // What the module `workflows` adds to the command `troupe`, such as `troupe actors workflows`.
-#include <algorithm>
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
@@ -21,12 +19,8 @@ constexpr char kWorkflowsEntry[] = R"(
 
 int PrintWorkflows(Connection& connection, const CallCommand& command,
                    const WorkflowListing& listing) {
-  const std::vector<std::string> known = ListedStatuses();
-  if (!listing.status.empty() && std::ranges::count(known, listing.status) == 0) {
-    return RefuseArguments(absl::InvalidArgumentError(
-        absl::StrCat("--status: expected one of ", absl::StrJoin(known, ", "), ", got \"",
-                     listing.status, "\"")));
-  }
+  if (const absl::Status known = CheckWorkflowStatus(listing.status); !known.ok())
+    return RefuseArguments(absl::InvalidArgumentError(absl::StrCat("--", known.message())));
   const SharedMap map = ClientAccess(connection.client).map();
   const auto print = [&](const ActorId& actor, schema::WorkflowInfo::Reader one) {
     const std::string name = NameOf(actor, map.get());
@@ -36,7 +30,9 @@ int PrintWorkflows(Connection& connection, const CallCommand& command,
                                        : name + " " + Printable(line.cStr()))
               << '\n';
   };
-  return ForEachWorkflow(connection, command, listing, print);
+  const WorkflowFilter filter{listing.type, listing.actors.prefix, listing.actors.where,
+                              listing.status};
+  return ForEachWorkflow(connection, command, filter, listing.limit, print);
 }
 
 }  // namespace

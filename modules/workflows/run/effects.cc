@@ -3,6 +3,7 @@
 #include "troupe/fetch/web_client.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/host.h"
+#include "troupe/workflows/step_details.h"
 
 namespace troupe::workflows {
 namespace {
@@ -22,6 +23,16 @@ Attempted GivenUp(bool may_have_begun) {
               "it was given up, because the workflow no longer needs it", kWorkflowCancelled))};
 }
 
+// Returns true if the step has changed.
+bool NoteAnswer(uint32_t number, Attempted& ended, Step& step) {
+  if (ended.status == 0 || step.details.empty()) return false;
+  StepDetails details = StepDetails::Decode(step.details);
+  details.status = ended.status;
+  details.answer = std::move(ended.answer);
+  step.details = details.Encode(number);
+  return true;
+}
+
 }  // namespace
 
 // The limits count from the first attempt, and so do not hold for it.
@@ -34,6 +45,7 @@ EarlierAttempts Effects::Entry::earlier() const {
 void Effects::Add(uint32_t number, Open effect) {
   if (effect.step.link == kNothingHasLeft) effect.may_have_begun = false;
   queue_.emplace(effect.step.due, number);
+  failing_ += effect.step.failures >= kFailuresWorthShowing;
   entries_.emplace(number, Entry{std::move(effect)});
 }
 
@@ -56,7 +68,13 @@ void Effects::NeedNoAnswers() {
   }
 }
 
+void Effects::EndPauses() {
+  for (const auto& [due, number] : std::exchange(queue_, {}))
+    queue_.emplace(entries_.at(number).step.due = 0, number);
+}
+
 void Effects::Remove(uint32_t number) {
+  failing_ -= entries_.at(number).step.failures >= kFailuresWorthShowing;
   queue_.erase({entries_.at(number).step.due, number});
   entries_.erase(number);
 }
@@ -170,6 +188,7 @@ void Effects::Store(Owner& owner, Histories& histories) {
     --running_;
     entry.attempting = nullptr;
     Attempted ended = *std::exchange(entry.ended, std::nullopt);
+    const bool has_answer = NoteAnswer(number, ended, entry.step);
     if (ended.effect == Effect::kNone) entry.may_have_begun = false;
     if (ended.retry && entry.stops()) ended = GivenUp(entry.may_have_begun);
     const EarlierAttempts so_far{entry.step.failures + 1, entry.may_have_begun,
@@ -179,6 +198,7 @@ void Effects::Store(Owner& owner, Histories& histories) {
                                   owner.host().random().Unit())
                     : std::nullopt;
     if (!next) {
+      if (has_answer) histories.Write(id_, number, entry.step);
       if (entry.step.failures >= kFailuresWorthShowing)
         owner.NoteFailing(id_, number, entry.step, absl::InfinitePast());
       histories.Add(id_, record,
@@ -194,6 +214,7 @@ void Effects::Store(Owner& owner, Histories& histories) {
     const bool is_awaited = ended.retry->still_working && *next < so_far.first + absl::Minutes(1);
     if (++step.failures >= 5 && !is_awaited)
       owner.Warn("an effect of a workflow keeps failing", id_, Describe(step));
+    failing_ += step.failures == kFailuresWorthShowing;
     if (step.failures >= kFailuresWorthShowing && !is_awaited)
       owner.NoteFailing(id_, number, step, *next + kAttemptTakes);
     histories.Write(id_, number, step);

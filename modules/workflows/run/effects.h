@@ -53,6 +53,8 @@ class Effects {
   void NeedNoAnswers();          // An operator does not want to wait for them.
   void Remove(uint32_t number);  // The workflow has heard its outcome.
   const Step& StepOf(uint32_t number) const { return entries_.at(number).step; }
+  bool keep_failing() const { return failing_ > 0; }  // One has failed so often that it is shown.
+  void EndPauses();  // Those that wait for their next attempt make it now.
   // Returns when the workflow must have a turn, to begin an attempt or in case one gets lost.
   int64_t NextDue(int64_t now);
 
@@ -86,6 +88,7 @@ class Effects {
   std::vector<uint32_t> ended_;                   // Their attempts have ended, and are not stored.
   std::vector<uint32_t> to_rewrite_;              // Their steps have changed during an attempt.
   size_t running_ = 0;                            // Attempts that have begun, and are not stored.
+  size_t failing_ = 0;
   int64_t lease_end_ = 0;
 };
 

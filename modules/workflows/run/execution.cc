@@ -27,6 +27,9 @@ constexpr uint32_t kRefusalsMax = 2 * kWorkflowStepsMax;
 // A healthy call is answered within this time, also through a failover.
 constexpr absl::Duration kCallOverdue = absl::Minutes(1);
 
+// To turn larger arguments into JSON would slow down each call, only to show their beginning.
+constexpr size_t kDescribedParamsBytesMax = 32 << 10;
+
 // Ends code that is thrown away. It is no error, so that the code does not catch it.
 struct Unwinding {};
 // An entry among the errors of a section's tasks. Those before it may be of a race's losers.
@@ -889,6 +892,34 @@ void Execution::Register(const Taken& taken) {
   open_.emplace(number, Open{.step = step, .forgiven = step.kind == Kind::CANCEL_CHILD});
 }
 
+// Lets `describe` say what operators should see of a new step.
+void Execution::AddDetails(const Taken& taken, kj::FunctionParam<void(StepDetails&)> describe) {
+  if (!taken.is_new || owner_.format_level() < kLevelOfDetails) return;
+  StepDetails details;
+  describe(details);
+  changed_.at(taken.number).details = details.Encode(taken.number);
+}
+
+// The message itself is cheaper than its JSON, and obeys a $Troupe.secret that is added later.
+void Execution::AddArguments(StepDetails& details, uint32_t number, const Payload& params,
+                             const SendOptions& options) {
+  const ActorType* const callee = owner_.types().Find(details.callee_type);
+  const MethodInfo* const method =
+      callee ? callee->FindMethod(details.interface_id, details.method_id) : nullptr;
+  const auto schema = method ? method->params->schema() : SchemaOfParams(options);
+  const size_t bytes = params.bytes().size();
+  if (method != nullptr && bytes <= StepDetails::BytesMaxOfStep(number)) {
+    details.params = params.bytes();
+    return;
+  }
+  details.arguments = absl::StrCat("(", bytes, " bytes)");
+  if (!schema || bytes > kDescribedParamsBytesMax) return;
+  (void)kj::runCatchingExceptions([&] {
+    IncomingMessage message(params, Origin());
+    details.arguments = owner_.JsonOf(message.root().getAs<capnp::DynamicStruct>(*schema));
+  });
+}
+
 // Code that has caught its cancellation must change nothing more. But a step that the history has
 // already is replayed.
 void Execution::RefuseIfCancelled(const Step& step) {
@@ -930,6 +961,7 @@ std::string Execution::RunStep(std::string_view name, std::string_view tag,
     if (stopped_) throw Unwinding();
     new_bytes_ += step.value.size();
     changed_.at(taken->number).value = step.value;
+    if (!step.value.empty()) AddDetails(*taken, [&](StepDetails& details) { details.tag = tag; });
   }
   bytes_ += step.value.size();
   return std::move(step.value);
@@ -988,7 +1020,9 @@ kj::Promise<std::string> Execution::Perform(std::string name, std::string_view w
                                             RetryPolicy policy, Attempt attempt) {
   Step step{{.kind = Kind::EFFECT, .checksum = Checksum(0, what), .due = 0}, std::move(name)};
   return ReportIfCutShort(Await(std::move(step), [&](const Taken& taken) {
-    effects_.Add(taken.number, {taken.step, KeyOfEffect(record_, taken.number, taken.step), policy,
+    if (attempt.describe) AddDetails(taken, attempt.describe);
+    effects_.Add(taken.number, {taken.is_new ? changed_.at(taken.number) : taken.step,
+                                KeyOfEffect(record_, taken.number, taken.step), policy,
                                 std::move(attempt), !taken.is_new});
   }));
 }
@@ -1033,6 +1067,10 @@ kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_i
     open.callee = target;
     open.interface_id = interface_id;
     open.method_id = method_id;
+    AddDetails(taken, [&](StepDetails& details) {
+      details = {.callee_type = target.type, .interface_id = interface_id, .method_id = method_id};
+      AddArguments(details, taken.number, params, options);
+    });
     if (!taken.is_new && !repeats_.contains(taken.number)) return;
     Send(taken.number, awaits_result ? CallNote::Purpose::kResult : CallNote::Purpose::kCall,
          target, interface_id, method_id, params, metadata);
@@ -1118,6 +1156,11 @@ void Execution::Note(Undo* undo, kj::_::PromiseNode* step) {
   Register(*taken);
   Undo& noted = noted_.at(taken->number).undo;
   noted.run = undo->run;
+  if (undo->kind == Undo::Kind::kStep || undo->kind == Undo::Kind::kFunction) {
+    // The identity of a lambda is its name and the tag of its arguments.
+    const std::string tag = undo->identity.substr(undo->name.size());
+    AddDetails(*taken, [&](StepDetails& details) { details.tag = tag; });
+  }
   undo->noted.push_back(taken->number);
   if (undo->kind == Undo::Kind::kRequest) RenewAccess(noted, undo->arguments);
   if (undo->kind != Undo::Kind::kRequestOfAnswer) return;

@@ -27,6 +27,7 @@
 #include "troupe/workflows/run/markers.h"
 #include "troupe/workflows/run/remains.h"
 #include "troupe/workflows/run/step_node.h"
+#include "troupe/workflows/step_details.h"
 
 namespace troupe::workflows {
 
@@ -62,6 +63,8 @@ class Execution final : private Steps, private StepNode::Listener {
     virtual kj::Own<CallOrigin> OriginOfTurns() = 0;  // For refs that a step puts into the state.
     virtual void SetMetadata(const CallMetadata& metadata) = 0;  // Of the running turn.
     virtual uint32_t format_level() const { return 1; }          // Only matters for new steps.
+    virtual bool keeps_histories() const { return true; }  // Of workflows that have completed.
+    virtual std::string JsonOf(capnp::DynamicStruct::Reader) const { return ""; }  // No secrets.
     // These throw OVERLOADED if the message has fields that only a newer program knows (P6.8).
     virtual void RequireKnownParams(const MethodInfo& /*method*/, std::string_view /*message*/) {}
     virtual void RequireKnownResults(uint64_t /*type*/, uint64_t /*interface_id*/,
@@ -259,6 +262,9 @@ class Execution final : private Steps, private StepNode::Listener {
   std::optional<Taken> Take(Step step);
   Taken Append(Step step);
   void Register(const Taken& taken);
+  void AddDetails(const Taken& taken, kj::FunctionParam<void(StepDetails&)> describe);
+  void AddArguments(StepDetails& details, uint32_t number, const Payload& params,
+                    const SendOptions& options);
   kj::Promise<std::string> Await(Step step, kj::FunctionParam<void(const Taken&)> begin);
   kj::Promise<std::string> Refuse(kj::Exception error);
 

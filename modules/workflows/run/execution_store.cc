@@ -37,8 +37,9 @@ void Execution::Store() {
   if (record_.build == 0) record_.build = build;
   record_.markers = markers_.Encode();
   const bool has_ended = phase_ == Phase::kEnded;
-  // The history of a workflow that has completed is only needed to find its unread signals.
-  if (!has_ended || failure_ || record_.signals > 0) StoreSteps();
+  // A history that is not kept is only needed to find the unread signals.
+  const bool is_kept = !successor_ && owner_.keeps_histories();
+  if (!has_ended || failure_ || is_kept || record_.signals > 0) StoreSteps();
   for (auto& [owed, error] : std::exchange(given_up_, {}))
     owner_.KeepDeadLetter(id_, record_, owed, std::move(error));
   if (stopped_) return histories_.Write(id_, record_);  // It stays due.
@@ -80,6 +81,7 @@ void Execution::StoreWaiting() {
     receiving += steps.size();
     if (!in_function()) record_.listens.push_back(type);
   }
+  record_.failing = effects_.keep_failing() && owner_.format_level() >= kLevelOfDetails;
   record_.only_signals = timers_.empty() && receiving == open_.size();
 
   // It is stuck until a step that it has made again has shown that the bug is gone.

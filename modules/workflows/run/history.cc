@@ -7,12 +7,14 @@
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
+#include "troupe/workflows/run/checksums.h"
 
 namespace troupe::workflows {
 namespace {
 
 // The keys of a workflow are neighbours, because no id contains a zero byte.
 constexpr char kDueMark = 'd', kStatusMark = 's', kWorkflowMark = 'w';
+constexpr char kKeyOfIds[] = "i";
 std::string KeyOf(const std::string& id) {
   std::string key(id.size() + 2, '\0');
   key[0] = kWorkflowMark;
@@ -63,6 +65,27 @@ std::string Unpack(const MapPosition& found, Head& head, std::string& text) {
   return std::string(in);
 }
 
+// A step with details has this longer head, and they follow its value.
+struct DetailedStepHead {
+  StepHead step;
+  uint64_t details_bytes = 0;
+};
+
+// For each bit of the ids, how many workflows have it.
+using IdCounts = std::vector<uint32_t>;
+
+void CountId(PageTree& tree, const std::string& id, int change) {
+  const MapPosition found = tree.Find(kKeyOfIds);
+  if (!found) return;
+  auto counts = recorded::Decode<IdCounts>(found.value());
+  counts.resize(kIdBits);
+  const uint64_t hash = Checksum(0, id);
+  counts[hash % kIdBits] += change;
+  counts[hash / kIdBits % kIdBits] += change;
+  if (std::ranges::count(counts, 0u) == kIdBits) return (void)tree.Erase(kKeyOfIds);
+  tree.Put(kKeyOfIds, recorded::Encode(counts));
+}
+
 std::optional<Record> FindRecord(PageTree& tree, const std::string& id) {
   const MapPosition found = tree.Find(KeyOf(id));
   if (!found) return std::nullopt;
@@ -99,7 +122,7 @@ void IndexStatus(PageTree& tree, const std::string& id, Status status, int chang
   }
 }
 
-// Writes the record, and keeps the two indexes in step with it.
+// Writes the record, and keeps the indexes in step with it.
 void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
   const std::optional<Record> before = FindRecord(tree, id);
   const auto detail = std::string_view(record.detail).substr(0, kFailureTextBytesMax);
@@ -112,6 +135,9 @@ void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
     if (before) IndexStatus(tree, id, before->status, -1);
     IndexStatus(tree, id, record.status, 1);
   }
+  if (!before) CountId(tree, id, 1);
+  if (record.failing != (before && before->failing))
+    IndexStatus(tree, id, kFailing, record.failing ? 1 : -1);
   const int64_t was_due = before ? before->due : kNever;
   if (record.due == was_due) return;
   if (was_due != kNever) tree.Erase(KeyOfDue(id, was_due));
@@ -261,13 +287,32 @@ std::optional<std::string> Histories::IdAfter(const std::string& id,
 uint32_t Histories::Statuses() const {
   return OnTree([](PageTree& tree) {
     uint32_t found = 0;
-    for (uint8_t status = 0; status <= static_cast<uint8_t>(Status::CANCELLED); ++status) {
+    for (uint8_t status = 0; status <= static_cast<uint8_t>(kFailing); ++status) {
       const MapPosition next = tree.Seek(KeyOfStatus("", Status{status}), MapSearch::kAtOrAbove);
       if (!next || next.key().size() < 2 || next.key()[0] != kStatusMark) break;
       status = static_cast<uint8_t>(next.key()[1]) % 32;
       found |= 1u << status;
     }
     return found;
+  });
+}
+
+uint32_t Histories::IdLabels() const {
+  return OnTree([](PageTree& tree) {
+    const MapPosition found = tree.Find(kKeyOfIds);
+    if (!found) return 0u;
+    std::string_view counts = found.value();
+    uint32_t labels = kLabelOfKnownIds;
+    const uint64_t size = std::min<uint64_t>(recorded::TakeNumber(counts), kIdBits);
+    for (uint32_t bit = 0; bit < size; ++bit)
+      labels |= uint32_t{recorded::TakeNumber(counts) > 0} << (kFirstIdLabel + bit);
+    return labels;
+  });
+}
+
+void Histories::CountIds() {
+  OnTree([](PageTree& tree) {
+    if (tree.size() == 0) tree.Put(kKeyOfIds, recorded::Encode(IdCounts()));
   });
 }
 
@@ -290,7 +335,16 @@ Input Histories::ReadInput(const std::string& id, uint32_t number) const {
 Step Histories::ReadStep(const std::string& id, uint32_t number) const {
   Step step;
   step.value = OnTree([&](PageTree& tree) {
-    return Unpack<StepHead>(tree.Find(KeyOfStep(id, number)), step, step.name);
+    const MapPosition found = tree.Find(KeyOfStep(id, number));
+    if (!found || !found.value().starts_with(char{sizeof(DetailedStepHead)}))
+      return Unpack<StepHead>(found, step, step.name);
+    DetailedStepHead head;
+    std::string value = Unpack(found, head, step.name);
+    if (head.details_bytes > value.size()) throw PageTree::Error{"a step is damaged"};
+    static_cast<StepHead&>(step) = head.step;
+    step.details = value.substr(value.size() - head.details_bytes);
+    value.resize(value.size() - head.details_bytes);
+    return value;
   });
   return step;
 }
@@ -310,7 +364,7 @@ std::vector<uint32_t> Histories::UnreadSignals(const std::string& id, const Reco
   return unread;
 }
 
-// A workflow without results that has completed needs no entry.
+// 1.0.0-rc.1 wrote no entry for a workflow that had completed without results.
 Input Histories::ReadOutcome(const std::string& id) const {
   return OnTree([&](PageTree& tree) {
     Input outcome = Input::Value(0, "");
@@ -321,7 +375,6 @@ Input Histories::ReadOutcome(const std::string& id) const {
 }
 
 void Histories::WriteOutcome(const std::string& id, const Input& outcome) {
-  if (outcome.value.empty()) return;
   OnTree([&](PageTree& tree) {
     tree.Put(KeyOfOutcome(id), Pack<InputHead>(outcome, "", outcome.value));
   });
@@ -361,7 +414,10 @@ void Histories::Write(const std::string& id, const Record& record) {
 
 void Histories::Write(const std::string& id, uint32_t number, const Step& step) {
   OnTree([&](PageTree& tree) {
-    tree.Put(KeyOfStep(id, number), Pack<StepHead>(step, step.name, step.value));
+    const DetailedStepHead head{step, step.details.size()};
+    tree.Put(KeyOfStep(id, number), step.details.empty()
+                                        ? Pack<StepHead>(step, step.name, step.value)
+                                        : Pack(head, step.name, step.value).append(step.details));
   });
 }
 
@@ -399,6 +455,7 @@ void Histories::Erase(const std::string& id) {
   OnTree([&](PageTree& tree) {
     tree.Erase(KeyOfDue(id, record.due));
     IndexStatus(tree, id, record.status, -1);
+    CountId(tree, id, -1);
     tree.Erase(KeyOfOutcome(id));
     tree.Erase(KeyOf(id));
   });

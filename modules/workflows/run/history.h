@@ -2,7 +2,7 @@
 //
 // A workflow has a *record*, its *inputs* in the order in which they have arrived, and its *steps*
 // in the order in which it has made them. It may have *waiters*, and in the end has an *outcome*.
-// Two further entries sort it by the time at which it is due, and by its status.
+// Further entries sort it by the time at which it is due and by its status, and count its id.
 //
 // Does no I/O. Not thread-safe. Throws FAILED if the rows are damaged. The structs named Head are
 // the bytes as they are stored. Their times are nanoseconds of the wall clock.
@@ -26,6 +26,15 @@ inline constexpr uint32_t kNoStep = UINT32_MAX;
 inline constexpr uint32_t kFirstInheritedStep = 1u << 31;
 
 inline constexpr uint32_t kNothingHasLeft = 0;
+
+// The index by status also lists the workflows that are `failing`, under this number.
+inline constexpr Status kFailing{6};
+
+// Each id stands for two of kIdBits bits, so that a query can pass over most actors that lack it.
+// IdCondition() in the module `http` has the same numbers. They are stored.
+inline constexpr uint32_t kIdBits = 24;
+inline constexpr uint32_t kFirstIdLabel = 8;
+inline constexpr uint32_t kLabelOfKnownIds = 1u << 7;  // Without it, an actor may have any id.
 
 struct RecordHead {
   Id128 run;            // Random, so that a later workflow with this id has other keys and answers.
@@ -51,7 +60,8 @@ struct RecordHead {
   bool forced = false;        // An operator has told it to compensate.
   bool closed = false;        // Its function will receive no more signals.
   bool only_signals = false;  // See WorkflowInfo.
-  uint16_t warned = false;    // The log has said that its history is nearly full.
+  bool warned = false;        // The log has said that its history is nearly full.
+  bool failing = false;       // See WorkflowInfo.
 };
 // What the record keeps while a bug makes the workflow stuck (W13).
 struct Stall {
@@ -126,6 +136,7 @@ struct Step : StepHead {
   // The last error if it has failures. Otherwise the result of a STEP, the time at which a wait has
   // ended, the kind and the arguments of a NOTE, or the OtherWorkflow that it concerns.
   std::string value = {};
+  std::string details = {};  // See StepDetails.
 };
 
 // A workflow that another one starts, awaits or cancels.
@@ -162,6 +173,7 @@ class Histories {
   std::optional<std::string> IdAfter(const std::string& id,
                                      std::optional<Status> status = std::nullopt) const;
   uint32_t Statuses() const;  // Bit N is set if a workflow has the Status N.
+  uint32_t IdLabels() const;
   struct Due {
     int64_t at = kNever;
     std::string id = {};
@@ -171,9 +183,12 @@ class Histories {
   Step ReadStep(const std::string& id, uint32_t number) const;
   // Returns the numbers of the signals that no step has read. Reads the whole history.
   std::vector<uint32_t> UnreadSignals(const std::string& id, const Record& record) const;
-  Input ReadOutcome(const std::string& id) const;  // Of a workflow that has ended.
+  // Of a workflow that has ended. Its time is that of the end, or 0 if 1.0.0-rc.1 has written it.
+  Input ReadOutcome(const std::string& id) const;
 
   void RequireRoom() const;  // Throws OVERLOADED while too many changes wait for the replicas.
+  // Lets IdLabels() tell the ids apart, unless there are workflows already that it does not know.
+  void CountIds();
   void Write(const std::string& id, const Record& record);
   void Write(const std::string& id, uint32_t number, const Step& step);
   // Appends an input that has arrived `now`, and writes `record`, which is then due.

@@ -81,8 +81,9 @@ void ForceCompensation(ActorContext& context, const std::string& id) {
 bool RetryIfStuck(ActorContext& context, const std::string& id) {
   WorkflowPart& part = PartToChange(context);
   Record record = Existing(part, id);
-  if (record.status == Status::STUCK) part.RetryNow(id, record);
-  return record.status == Status::STUCK;
+  const bool waits = record.status == Status::STUCK || record.failing;
+  if (waits) part.RetryNow(id, record);
+  return waits;
 }
 
 bool FailIfStuck(ActorContext& context, const std::string& id) {
@@ -135,6 +136,7 @@ WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t metho
                  .checksum = checksum.AtLevel(part.actor.self.worker.map().format_level),
                  .started = absl::ToUnixNanos(part.actor.WallNow()),
                  .method_id = method_id}};
+  if (part.actor.self.worker.map().format_level >= kLevelOfDetails) part.histories.CountIds();
   part.Add(id, record, std::move(start));
   return {.started = true, .run = record.NameOfRun()};
 }

@@ -2,16 +2,13 @@
 
 #include <deque>
 
-#include "capnp/dynamic.h"
-#include "troupe/actors/names/renamed.h"
-#include "troupe/actors/schemas/secrets.h"
 #include "troupe/runtime/program_build.h"
+#include "troupe/workflows/run/shown_values.h"
 
 namespace troupe::workflows {
 namespace {
 
 constexpr uint32_t kShownMax = 1000;  // Workflows, steps or signals in one answer.
-constexpr size_t kShownTextBytesMax = 1000;
 
 using OptionalTime = schema::Optional<schema::Time>;
 
@@ -27,8 +24,6 @@ void SetTime(OptionalTime::Builder out, int64_t nanoseconds) {
   if (nanoseconds != kNever) SetTime(out.initSome(), nanoseconds);
 }
 
-std::string Cut(std::string text) { return text.substr(0, kShownTextBytesMax); }
-
 void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
               schema::WorkflowInfo::Builder out) {
   out.setId(id.c_str());
@@ -37,10 +32,11 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   out.setStatus(record.status);
   out.setRun(record.NameOfRun().c_str());
   out.setEnding(record.ending());
-  out.setDetail(record.detail.c_str());
+  out.setFailing(record.failing);
+  out.setDetail(CutText(record.detail, kFailureTextBytesMax).c_str());
   SetTime(out.initStarted(), record.started);
   if (record.ended()) {
-    SetTime(out.initEnded(), record.due - absl::ToInt64Nanoseconds(part.kept));
+    SetTime(out.initEnded(), absl::ToUnixNanos(part.EndOf(id, record)));
     out.setUnreadSignals(record.signals);
   } else {
     SetTime(out.initDue(), record.due);
@@ -60,17 +56,27 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   }
 }
 
-// `outcome` is the input that has ended a call or an effect, or null.
-void ShowStep(WorkflowPart& part, const Record& record, const Step& step, const Input* outcome,
+void ShowValues(const ShownValues::OfStep& values, schema::WorkflowStep::Builder out) {
+  out.setRequest(values.request.c_str());
+  out.setArguments(values.arguments.c_str());
+  out.setStatus(values.status);
+  out.setAnswer(values.answer.c_str());
+}
+
+void ShowStep(WorkflowPart& part, const Record& record, ShownValues& values, uint32_t number,
               schema::WorkflowStep::Builder out) {
   using Kind = Step::Kind;
+  const Step& step = values.steps()[number];
+  const Input* const outcome = values.OutcomeOf(number);
+  ShowValues(values.Show(number), out);
+  out.setNumber(number);
   const bool is_call =
       step.kind == Kind::CALL || step.kind == Kind::RESULT || step.kind == Kind::CANCEL_CHILD;
   out.setKind(step.kind);
-  out.setName(step.name.c_str());
+  out.setName(values.Prose(step.name).c_str());
   SetTime(out.initBegan(), step.began);
   if (step.kind == Kind::EFFECT) out.setFailedAttempts(step.failures);
-  if (step.failures > 0) out.setError(Cut(Words(DecodeError(step.value))).c_str());
+  if (step.failures > 0) out.setError(values.Prose(Words(DecodeError(step.value))).c_str());
   if (is_call && !step.value.empty()) {
     const OtherWorkflow other = OtherWorkflow::Decode(step.value);
     out.setActor(part.actor.self.worker.NameOf(other.actor).c_str());
@@ -85,8 +91,12 @@ void ShowStep(WorkflowPart& part, const Record& record, const Step& step, const 
   } else if (outcome != nullptr) {
     // The cancellation of a child is done, whatever the child's outcome is.
     const bool failed = outcome->kind == Input::Kind::kError && step.kind != Kind::CANCEL_CHILD;
-    out.setOutcome(failed ? Step::Outcome::FAILED : Step::Outcome::DONE);
-    if (failed) out.setError(Cut(Words(DecodeError(outcome->value))).c_str());
+    // A compensation that finds nothing to undo is done, too. It has no value.
+    const bool refused = out.getStatus() >= 400 && !outcome->value.empty();
+    out.setOutcome(failed    ? Step::Outcome::FAILED
+                   : refused ? Step::Outcome::REFUSED
+                             : Step::Outcome::DONE);
+    if (failed) out.setError(values.Prose(Words(DecodeError(outcome->value))).c_str());
     SetTime(out.initEnded(), outcome->at);
   } else if (record.ended()) {
     out.setOutcome(Step::Outcome::DROPPED);
@@ -95,45 +105,39 @@ void ShowStep(WorkflowPart& part, const Record& record, const Step& step, const 
   }
 }
 
-// A stored signal has the name that its method had when it arrived.
-kj::Maybe<capnp::InterfaceSchema::Method> FindSignal(capnp::InterfaceSchema type,
-                                                     const std::string& name) {
-  for (const auto method : type.getMethods()) {
-    const auto proto = method.getProto();
-    if (proto.getName() == name.c_str() || FormerNames(proto.getAnnotations()).contains(name))
-      return method;
-  }
-  for (const auto parent : type.getSuperclasses()) {
-    KJ_IF_MAYBE (method, FindSignal(parent, name)) return *method;
-  }
-  return nullptr;
+std::optional<Status> StatusNamed(capnp::Text::Reader name) {
+  if (name.size() == 0) return std::nullopt;
+  if (name == "failing") return kFailing;
+  Status status = Status::ENDING;
+  KJ_IF_MAYBE (named, capnp::Schema::from<Status>().findEnumerantByName(name))
+    status = Status{named->getOrdinal()};
+  Require(status != Status::ENDING,
+          "status: expected running, failing, stuck, completed, failed or cancelled");
+  return status;
 }
 
-// Returns the parameters of a signal as text, or nothing if this program lacks its method.
-std::string TextOfSignal(WorkflowPart& part, const Input& signal) {
-  KJ_IF_MAYBE (method, FindSignal(part.actor.type().interface, signal.name)) {
-    IncomingMessage message(Payload::Own(CopyWords(signal.signal_message())),
-                            part.actor.origins.OfTurns());
-    return Cut(
-        TextWithoutSecrets(message.root().getAs<capnp::DynamicStruct>(method->getParamType())));
+std::vector<std::string> ListIds(const Histories& histories,
+                                 schema::HasWorkflows::ListWorkflowsParams::Reader params) {
+  const std::optional<Status> status = StatusNamed(params.getStatus());
+  const std::string after = params.getAfter().cStr(), wanted = params.getId().cStr();
+  const size_t limit = std::min<size_t>(params.getLimit(), kShownMax);
+  std::vector<std::string> ids;
+  if (wanted.empty()) {
+    for (auto id = histories.IdAfter(after, status); id && ids.size() < limit;
+         id = histories.IdAfter(*id, status))
+      ids.push_back(*id);
+  } else if (const auto record = histories.Find(wanted); record && wanted > after && limit > 0) {
+    if (!status || record->status == status || (record->failing && status == kFailing))
+      ids.push_back(wanted);
   }
-  return "";
+  return ids;
 }
 
 }  // namespace
 
 void ListWorkflows(WorkflowPart& part, schema::HasWorkflows::ListWorkflowsParams::Reader params,
                    schema::HasWorkflows::ListWorkflowsResults::Builder out) {
-  std::optional<Status> status;
-  KJ_IF_MAYBE (named, capnp::Schema::from<Status>().findEnumerantByName(params.getStatus()))
-    status = Status{named->getOrdinal()};
-  Require((status && status != Status::ENDING) || params.getStatus().size() == 0,
-          "status: expected running, stuck, completed, failed or cancelled");
-  std::vector<std::string> ids;
-  for (auto id = part.histories.IdAfter(params.getAfter().cStr(), status);
-       id && ids.size() < std::min<size_t>(params.getLimit(), kShownMax);
-       id = part.histories.IdAfter(*id, status))
-    ids.push_back(*id);
+  const std::vector<std::string> ids = ListIds(part.histories, params);
   auto list = out.initWorkflows(static_cast<unsigned>(ids.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     ShowInfo(part, ids[i], part.histories.Find(ids[i]).value(), list[i]);
@@ -143,47 +147,41 @@ void DescribeWorkflow(WorkflowPart& part, const Record& record,
                       schema::HasWorkflows::DescribeWorkflowParams::Reader params,
                       schema::HasWorkflows::DescribeWorkflowResults::Builder out) {
   const std::string id = params.getId().cStr();
-  const Histories& histories = part.histories;
+  ShownValues values(part, id, record);
   ShowInfo(part, id, record, out.initWorkflow());
+  out.getWorkflow().setDetail(values.Prose(record.detail, kFailureTextBytesMax).c_str());
+  out.setArguments(values.Arguments().c_str());
+  out.setResult(values.Result().c_str());
+
   const uint32_t from = std::min(params.getFrom(), record.steps);
   const uint32_t count = std::min({record.steps - from, uint32_t{params.getLimit()}, kShownMax});
-
-  std::map<uint32_t, Input> outcomes;  // By step.
-  std::deque<uint32_t> signals;
-  for (uint32_t number = 0; number < record.inputs; ++number) {
-    using enum Input::Kind;
-    Input input = histories.ReadInput(id, number);
-    if (input.kind == kSignal || input.kind == kCancel) signals.push_back(number);
-    if (signals.size() > kShownMax) signals.pop_front();
-    if (input.kind == kValue) input.value.clear();
-    if ((input.kind == kValue || input.kind == kError) && input.step - from < count)
-      outcomes.emplace(input.step, std::move(input));
-  }
-
   auto steps = out.initSteps(count);
   std::set<uint32_t> read;
   bool compensates = false;
   for (uint32_t number = 0; number < record.steps; ++number) {
-    const Step step = histories.ReadStep(id, number);
+    const Step& step = values.steps()[number];
     if (number - from < count) {
-      const auto outcome = outcomes.find(number);
-      auto shown = steps[number - from];
-      ShowStep(part, record, step, outcome == outcomes.end() ? nullptr : &outcome->second, shown);
-      shown.setNumber(number);
-      shown.setCompensates(compensates);
+      ShowStep(part, record, values, number, steps[number - from]);
+      steps[number - from].setCompensates(compensates);
     }
     if (step.kind == Step::Kind::RECEIVE) read.insert(step.link);
     compensates |= step.kind == Step::Kind::END;
   }
 
+  std::deque<uint32_t> signals;
+  for (uint32_t number = 0; number < record.inputs; ++number) {
+    const Input::Kind kind = values.inputs()[number].kind;
+    if (kind == Input::Kind::kSignal || kind == Input::Kind::kCancel) signals.push_back(number);
+    if (signals.size() > kShownMax) signals.pop_front();
+  }
   auto shown = out.initSignals(static_cast<unsigned>(signals.size()));
   for (unsigned i = 0; i < shown.size(); ++i) {
-    const Input input = histories.ReadInput(id, signals[i]);
+    const Input& input = values.inputs()[signals[i]];
     const bool is_signal = input.kind == Input::Kind::kSignal;
     shown[i].setName(input.name.c_str());
     SetTime(shown[i].initArrived(), input.at);
     shown[i].setRead(is_signal ? read.contains(signals[i]) : signals[i] < record.heard);
-    if (is_signal && !shown[i].getRead()) shown[i].setValue(TextOfSignal(part, input).c_str());
+    if (is_signal) shown[i].setValue(values.Signal(input).c_str());
   }
 }
 

@@ -5,10 +5,12 @@
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/activation/newer_calls.h"
 #include "troupe/actors/names/long_poll_ids.h"
+#include "troupe/json/json_message.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/hashed_id.h"
+#include "troupe/workflows/hosted_type.h"
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/dead_compensation.h"
 #include "troupe/workflows/run/marker_board.h"
@@ -94,7 +96,8 @@ std::optional<std::pair<CallNote, std::string>> NoteOf(const InboundCall& call) 
 WorkflowPart::WorkflowPart(ActorAccess& access, absl::Duration kept)
     : actor(ActorParts::Of(access)),
       histories(access.rows(Workflows::kTable, MapPage::IsWellFormed)),
-      kept(kept) {}
+      kept_(kept),
+      history_kept_(KeepHistoriesOf(actor.type()).value_or(kept)) {}
 
 WorkflowPart& WorkflowPart::Of(const ActorContext& context) {
   constexpr char kCalled[] = "a function for workflows";
@@ -117,6 +120,14 @@ void WorkflowPart::RetryNow(const std::string& id, Record& record) {
   record.due = absl::ToUnixNanos(Now());
   record.failures = 0;
   if (record.stall) record.stall->repeat_at = 0;
+  for (uint32_t number = 0; record.failing && number < record.steps; ++number) {
+    Step step = histories.ReadStep(id, number);
+    if (step.kind != Step::Kind::EFFECT || step.due <= record.due) continue;
+    step.due = 0;
+    histories.Write(id, number, step);
+  }
+  if (const auto found = executions_.find(id); found != executions_.end())
+    found->second.effects().EndPauses();
   histories.Write(id, record);
   may_be_due_ = true;
 }
@@ -140,17 +151,46 @@ void WorkflowPart::LeaveRemains(const std::string& id, const Record& record,
 }
 
 void WorkflowPart::End(const std::string& id, Record& record, const Input& outcome) {
-  // Unread signals were answered, so the history stays to show them.
   record.signals = static_cast<uint16_t>(histories.UnreadSignals(id, record).size());
-  if (record.status == Status::COMPLETED && record.signals == 0) histories.EraseHistory(id, record);
-  record.due = absl::ToUnixNanos(Now() + kept);
+  // Somebody has to look into any other end. Unread signals were answered, and must not get lost.
+  const bool is_plain = record.status == Status::COMPLETED && record.signals == 0;
+  if (is_plain && !keeps_histories()) histories.EraseHistory(id, record);
+  record.due = TimeToForget(record, Now());
+  record.failing = false;
   record.stall.reset();
   lessons_.erase(id);
   TellWaiters(id, record, outcome);
-  histories.WriteOutcome(id, outcome);
+  Input dated = outcome;
+  dated.at = absl::ToUnixNanos(Now());
+  histories.WriteOutcome(id, dated);
   histories.Write(id, record);
   to_review_.insert(id);
   ended_.insert(id);
+}
+
+absl::Time WorkflowPart::EndOf(const std::string& id, const Record& record) const {
+  const int64_t at = histories.ReadOutcome(id).at;
+  return at != 0 ? absl::FromUnixNanos(at) : absl::FromUnixNanos(record.due) - kept_;
+}
+
+// Returns when the history of an ended workflow goes, or else its record (W18). A node of
+// 1.0.0-rc.1 erases both at that time, so it must not be told an earlier one.
+int64_t WorkflowPart::TimeToForget(const Record& record, absl::Time end) const {
+  const bool history_goes_first = record.inputs > 0 && keeps_histories() && history_kept_ < kept_ &&
+                                  format_level() >= kLevelOfDetails;
+  return absl::ToUnixNanos(end +
+                           (history_goes_first ? history_kept_ : std::max(kept_, history_kept_)));
+}
+
+// The program may have chosen other times since the workflow has ended.
+void WorkflowPart::Forget(const std::string& id, Record record, absl::Time now) {
+  const absl::Time end = EndOf(id, record);
+  if (now >= end + std::max(kept_, history_kept_)) return histories.Erase(id);
+  if (keeps_histories() && now >= end + history_kept_) histories.EraseHistory(id, record);
+  Input outcome = histories.ReadOutcome(id);
+  if (std::exchange(outcome.at, absl::ToUnixNanos(end)) == 0) histories.WriteOutcome(id, outcome);
+  record.due = TimeToForget(record, end);
+  histories.Write(id, record);
 }
 
 void WorkflowPart::TellWaiters(const std::string& id, Record& record, const Input& outcome) {
@@ -193,7 +233,7 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   const std::optional<Record> record = histories.Find(id);
   if (!record || record->due > absl::ToUnixNanos(now)) return;
   may_be_due_ = true;
-  if (record->ended()) return histories.Erase(id);
+  if (record->ended()) return Forget(id, *record, now);
   auto found = executions_.find(id);
   if (found == executions_.end() || !found->second.Matches(*record)) {
     executions_.erase(id);
@@ -301,6 +341,10 @@ void WorkflowPart::Pause(const std::string& id, Record& record, const kj::Except
 
 void* WorkflowPart::FindProvided(ActorBase& object, ProvidedType type) const {
   return ContextOf(object).FindProvided(type);
+}
+
+std::string WorkflowPart::JsonOf(capnp::DynamicStruct::Reader message) const {
+  return ToJsonWithoutSecrets(message, actor.self.worker.map());
 }
 
 bool WorkflowPart::IsMarkerOn(std::string_view name) {
@@ -535,13 +579,18 @@ void WorkflowPart::TakeOutcome(InboundCall& reply) {
 
 }  // namespace troupe::workflows
 
-// Lets a query ask for `$workflows contains stuck`. The bits are those of Histories::Statuses().
+// Lets a query ask for `$workflows contains stuck`. The bits are those of Histories::Statuses()
+// and IdLabels().
 std::vector<troupe::Module::Label> troupe::Workflows::labels() const {
   std::vector<Label> out;
   for (const auto status : capnp::Schema::from<workflows::Status>().getEnumerants()) {
     if (workflows::Status{status.getOrdinal()} == workflows::Status::ENDING) continue;
     out.push_back({"$workflows", status.getProto().getName().cStr(), 1u << status.getOrdinal()});
   }
+  out.push_back({"$workflows", "failing", 1u << static_cast<unsigned>(workflows::kFailing)});
+  out.push_back({"$workflowIds", "known", workflows::kLabelOfKnownIds});
+  for (uint32_t bit = 0; bit < workflows::kIdBits; ++bit)
+    out.push_back({"$workflowIds", absl::StrCat(bit), 1u << (workflows::kFirstIdLabel + bit)});
   return out;
 }
 

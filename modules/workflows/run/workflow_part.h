@@ -28,12 +28,13 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
 
   ActorParts& actor;
   Histories histories;
-  const absl::Duration kept;
+
+  absl::Time EndOf(const std::string& id, const Record& record) const;  // Of one that has ended.
 
   // ---- These change the rows. `record` is that of a workflow that has not ended.
   void Add(const std::string& id, Record& record, Input input);
   void Cancel(const std::string& id, Record& record);
-  void RetryNow(const std::string& id, Record& record);  // Of one that is stuck.
+  void RetryNow(const std::string& id, Record& record);  // Of one that is stuck or failing.
   // Call this before a workflow ends without its code. Cancels its children, and keeps a dead
   // letter with the error `why` for each compensation that is due (W14).
   void LeaveRemains(const std::string& id, const Record& record, const std::string& why);
@@ -42,7 +43,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
  private:
   // ---- For the activation
   WakeTime NextWake() const override;
-  uint32_t labels() const override { return histories.Statuses(); }
+  uint32_t labels() const override { return histories.Statuses() | histories.IdLabels(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
   bool TakesFailure(const kj::Exception& failure, Next next) override;
@@ -77,12 +78,16 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
                    absl::Time until) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
   uint32_t format_level() const override { return actor.self.worker.map().format_level; }
+  bool keeps_histories() const override { return history_kept_ > absl::ZeroDuration(); }
+  std::string JsonOf(capnp::DynamicStruct::Reader message) const override;
   void RequireKnownParams(const MethodInfo& method, std::string_view message) override;
   void RequireKnownResults(uint64_t type, uint64_t interface_id, uint16_t method_id,
                            std::string_view message) override;
   kj::Promise<void> StepsAreSafe() override { return actor.kept.EarlierSafe(); }
   void OnAttemptEnd(const std::string& id) override;
 
+  int64_t TimeToForget(const Record& record, absl::Time end) const;
+  void Forget(const std::string& id, Record record, absl::Time now);
   bool MayRepeat(const Record& record, const Repeats& steps) const;
   void Pause(const std::string& id, Record& record, const kj::Exception& why);
   void TakeOutcome(InboundCall& reply);
@@ -92,6 +97,8 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   void OnEnded(const std::string& id, const Record& record);
   void CountIfStuck(const std::string& id);
 
+  const absl::Duration kept_;  // After its end, an id stays taken for at least so long.
+  const absl::Duration history_kept_;
   std::map<std::string, Execution> executions_;        // The others are replayed when they go on.
   std::map<std::string, Execution::Lessons> lessons_;  // For the next Execution.
   HeldCalls held_{actor};

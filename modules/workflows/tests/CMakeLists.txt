@@ -1,4 +1,4 @@
-troupe_cluster_tests(workflows fetch_test_actors ops_test_helpers troupe::testing)
+troupe_cluster_tests(workflows fetch_test_actors ops_test_helpers troupe::http troupe::testing)
 troupe_schema(workflows_tests agency.capnp billing.capnp)
 troupe_test_node(troupe-trips SOURCES trips.cc DEPENDS troupe::all)
 troupe_schema(troupe-trips trips.capnp)

@@ -11,6 +11,7 @@ interface Agency $Troupe.actor(state = "AgencyState") {
   notes @3 () -> AgencyState $Troupe.readOnly;
   passOn @4 (text :Text) -> ();  # To the partner in the state.
   retract @5 (id :Text) -> () $Troupe.signal;
+  signIn @6 (code :Text $Troupe.secret) -> (ticket :Text $Troupe.secret);
 }
-struct AgencyState { notes @0 :List(Text); partner @1 :Agency; }
+struct AgencyState { notes @0 :List(Text); partner @1 :Agency; iban @2 :Text $Troupe.secret; }
 struct FullyBooked { until @0 :UInt8; }

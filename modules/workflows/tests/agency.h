@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-class AgencyActor final : public Agency::Actor {
+class AgencyActor : public Agency::Actor {
  public:
   static inline std::function<Task<void>(Workflow&, Agency::Ref)> script;
   static inline std::function<Task<void>(AgencyActor&, std::string)> before_note;  // May be null.
@@ -31,6 +31,7 @@ class AgencyActor final : public Agency::Actor {
     co_return state_.notes.size();
   }
   Task<AgencyState::Value> Notes() const override { co_return state_; }
+  Task<std::string> SignIn(std::string) override { co_return "issued-17"; }
   Task<void> PassOn(std::string text) override { co_await state_.partner.Note(text); }
 };
 

@@ -43,6 +43,24 @@ lists 'Trip/ann 1 Trip/cy 1 Trip/dan 1' --status running
 lists 'Trip/ann 1 Trip/ann 2 Trip/bob 1' Trip --limit 3
 lists 'Trip/cy 1' Trip/c
 
+# A workflow is found by its id alone, and shown with its steps.
+said=$(troupe workflows show 2)
+[[ $said == 'Trip/ann 2 Trip.book completed'*'arguments: {"id":"2","nights":0}'*'call Hotel.reserve on Hotel/ritz: done'* ]]
+[[ $said == *'signal "decide": done'*'answer:    {"id":"2","approved":true}' ]]
+[[ $(troupe workflows show 1 | grep -c '^Trip/') == 4 ]]
+[[ $(troupe workflows show Trip/bob 1 --json) == '{"workflow":{"id":"1"'*'"actor":"Trip/bob"}' ]]
+[[ $(troupe workflows show 3 2>&1) == *'no actor remembers a workflow with the id "3"' ]]
+[[ $(troupe workflows show 2>&1) == *'workflows show: expected an id'* ]]
+get() { curl --silent --noproxy '*' "http://$node/workflows?$1"; }
+[[ $(get id=2) == '{"workflows":[{"id":"2"'*'"actor":"Trip/ann"}],"next":null,"errors":[]}' ]]
+[[ $(get status=late) == *'"status":400'*'parameter status: expected one of running'* ]]
+[[ $(get type=Hotel) == *'type Hotel has no workflows'* ]]
+paged=() after=
+while page=$(get "limit=1$after"); [[ $page =~ \"id\":\"(.)\".*\"actor\":\"([^\"]*)\".*\"next\":\"([^\"]*)\" ]]; do
+  paged+=("${BASH_REMATCH[2]} ${BASH_REMATCH[1]}") after="&after=${BASH_REMATCH[3]}"
+done
+[[ ${paged[*]} == 'Trip/ann 1 Trip/ann 2 Trip/bob 1 Trip/cy 1 Trip/dan 1' ]]
+
 troupe call Trip/dan book '{"id": "wrong"}'
 until_true lists 'Trip/dan wrong' --status stuck
 troupe compensate Trip/dan wrong
@@ -56,7 +74,7 @@ until_true lists 'Trip/ann bug Trip/anna bug Trip/bob bug Trip/cy bug' --status 
 [[ $(troupe workflows retry 'Trip/an*') == 'retried: 2' ]]
 [[ $(troupe workflows retry Trip/ann other) == 'retried: 0' ]]
 [[ $(troupe workflows fail Trip/ann 2>&1) == *'add --yes to confirm this'* ]]
-[[ $(troupe workflows retry 2>&1) == *'expected retry or fail, then TYPE/KEY'* ]]
+[[ $(troupe workflows retry 2>&1) == *'expected show, retry or fail, then TYPE/KEY'* ]]
 [[ $(troupe workflows fail Trip/ann --yes) == 'failed: 1' ]]
 until_true lists 'Trip/ann bug Trip/bob 1' --status failed
 lists 'Trip/anna bug Trip/bob bug Trip/cy bug' --status stuck

@@ -1,4 +1,4 @@
-// A node for the tests of `troupe actors workflows` and of the dashboard.
+// A node for the tests of `troupe actors workflows` and `troupe workflows`.
 #include <cstdlib>
 #include <stdexcept>
 

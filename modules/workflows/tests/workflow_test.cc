@@ -324,7 +324,7 @@ TEST_P(WorkflowTest, TheLoserOfARaceTakesNoSignal) {
   EXPECT_THAT(Notes(), ElementsAre("00yes"));
   const auto shown = cluster_->Await(At().DescribeWorkflow("1"));
   EXPECT_EQ(shown.getWorkflow().getUnreadSignals(), 1u);
-  EXPECT_THAT(shown.getSignals()[2].getValue().cStr(), HasSubstr("text = \"unread\""));
+  EXPECT_THAT(shown.getSignals()[2].getValue().cStr(), HasSubstr(R"("text":"unread")"));
 }
 
 TEST_P(WorkflowTest, AStepThatThrowsBesideAWaitDoesNotDoubleItsSignal) {

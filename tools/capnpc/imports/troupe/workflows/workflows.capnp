@@ -11,16 +11,20 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 $Cxx.namespace("troupe::schema");
 
 interface HasWorkflows {
-  listWorkflows @0 (after :Text = "", limit :UInt16 = 100, status :Text = "")
+  listWorkflows @0 (after :Text = "", limit :UInt16 = 100, status :Text = "", id :Text = "")
       -> (workflows :List(WorkflowInfo)) $Troupe.readOnly;
   # In the order of their ids, and at most 1000. `after` is the last id of the page before. A
-  # `status`, such as "stuck", leaves out the others.
+  # `status`, such as "stuck", or an `id` leaves out the others. The status "failing" stands for
+  # the running workflows that have this flag.
 
   describeWorkflow @1 (id :Text, from :UInt32 = 0, limit :UInt16 = 1000)
-      -> (workflow :WorkflowInfo, steps :List(WorkflowStep), signals :List(WorkflowSignal))
-      $Troupe.readOnly;
-  # At most 1000 steps, beginning with the number `from`, and the last 1000 signals. A workflow that
-  # has completed keeps neither, unless it has left a signal unread.
+      -> (workflow :WorkflowInfo, steps :List(WorkflowStep), signals :List(WorkflowSignal),
+          arguments :Text, result :Text) $Troupe.readOnly;
+  # At most 1000 steps, beginning with the number `from`, and the last 1000 signals. `result` is
+  # empty unless the workflow has completed. Once its history is no longer kept, it has neither
+  # arguments, steps nor signals.
+  #
+  # All values are texts for people: JSON without secrets, which ends with "…" if it was cut.
 
   cancelWorkflow @2 (id :Text, terminate :Bool = false) -> ();
   # Makes the workflow's present wait and all later ones throw, so that it compensates. Fails if it
@@ -32,7 +36,8 @@ interface HasWorkflows {
   # Calls that have been open for over a minute are given up, and count as possibly done.
 
   retryStuckWorkflow @4 (id :Text) -> (wasStuck :Bool);
-  # Tries a stuck workflow again now, instead of after its pause. Leaves any other alone.
+  # Tries a workflow that is stuck or failing again now, instead of after its pause. Leaves any
+  # other alone, and then answers false.
 
   failStuckWorkflow @5 (id :Text) -> (wasStuck :Bool);
   # Does what compensateWorkflow does, but only to a workflow that is stuck.
@@ -65,6 +70,7 @@ struct WorkflowInfo {
   run @15 :Text;                    # As in the answer to its start.
   ending @16 :Bool;                 # It has not ended yet, but refuses signals.
   markers @17 :List(Marker);        # The answers that it has got from Patched().
+  failing @18 :Bool;                # A request or an Offload() keeps failing, and is retried.
 
   struct Marker {
     name @0 :Text;
@@ -94,6 +100,10 @@ struct WorkflowStep {
   compensates @9 :Bool;  # It is part of a compensation.
   actor @10 :Text;       # If it concerns another workflow: that one's actor, such as "Invoice/7",
   workflow @11 :Text;    # and its id.
+  request @12 :Text;     # Of a request: its method, path and query, such as "POST /charges".
+  arguments @13 :Text;   # Of a call or a compensation, or the body of a request.
+  status @14 :UInt16;    # Of the last answer to a request, or 0.
+  answer @15 :Text;      # The body of that answer, the step's result, or the signal that it has read.
 
   enum Kind {
     step @0;  # Workflow::Step(), Now() or Random().
@@ -115,6 +125,7 @@ struct WorkflowStep {
     failed @2;
     timedOut @3;
     dropped @4;  # The workflow has stopped waiting for it.
+    refused @5;  # A request was answered with a status from 400 on, which the workflow has got.
   }
 }
 
@@ -122,5 +133,5 @@ struct WorkflowSignal {
   name @0 :Text;  # Empty for a cancellation.
   arrived @1 :Troupe.Time;
   read @2 :Bool;
-  value @3 :Text;  # Of a signal that was not read: its parameters, cut at 1000 bytes.
+  value @3 :Text;  # Its parameters.
 }
