@@ -43,7 +43,7 @@ class OpsOfNode final : public BuildWatch {
       events[i].setAgo(static_cast<uint64_t>(absl::ToInt64Milliseconds(status.now - event.at)));
       events[i].setSubject(event.subject.c_str());
       events[i].setText(event.text.c_str());
-      events[i].setIsTrouble(event.grade == Grade::kBad);
+      events[i].setIsTrouble(event.grade != Grade::kGood);
     }
   }
 

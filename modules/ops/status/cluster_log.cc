@@ -60,6 +60,15 @@ void ClusterLog::OnMap(SharedMap map, absl::Time now) {
   CompareShards(*before, *map_, now);
 }
 
+void ClusterLog::OnFrozenShards(uint64_t count, absl::Time now) {
+  if (map_ == nullptr || std::exchange(is_frozen_, count > 0) == (count > 0)) return;
+  if (count == 0) return Add(now, Grade::kGood, "majority", "A majority of the voters is back");
+  const size_t all = map_->shards.size();
+  Add(now, Grade::kBad, "majority",
+      absl::StrCat("The voters have lost their majority, so no write is served",
+                   count == all ? "" : absl::StrCat(" in ", count, " of the ", all, " shards")));
+}
+
 void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& after,
                               absl::Time now) {
   for (const NodeEntry& node : after.nodes) {
@@ -76,12 +85,14 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         break;
       case NodeState::kDraining:
         Add(now, Grade::kWarning, node.name,
-            absl::StrCat(node.name, " is draining, and hands over its shards"));
+            absl::StrCat(node.name, node.stopping() ? " is stopping" : " is draining",
+                         ", and hands over its shards"));
         break;
       case NodeState::kDown: {
         const std::string heirs = WhoTookOver(node.boot, before, after);
-        Add(now, Grade::kBad, node.name,
-            absl::StrCat(node.name, " did not answer and was marked down",
+        Add(now, node.will_return ? Grade::kWarning : Grade::kBad, node.name,
+            absl::StrCat(node.name,
+                         node.will_return ? " was stopped" : " did not answer and was marked down",
                          heirs.empty() ? "" : ": ", heirs));
         break;
       }
@@ -99,10 +110,13 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
 void ClusterLog::CompareShards(const ClusterState& before, const ClusterState& after,
                                absl::Time now) {
   for (const auto& [state, text] :
-       {std::pair(ShardState::kNoPrimary, " shards cannot be called: their nodes are down"),
-        std::pair(ShardState::kLost, " shards have lost all their replicas")}) {
+       {std::pair(ShardState::kNoPrimary, " cannot be called, because nodes are down"),
+        std::pair(ShardState::kLost, " lost all replicas")}) {
     const size_t old = CountIn(before, state), count = CountIn(after, state);
-    if (count > old) Add(now, Grade::kBad, "shards", absl::StrCat(count - old, text));
+    if (count > old) {
+      Add(now, Grade::kBad, "shards",
+          absl::StrCat(count - old, count - old == 1 ? " shard" : " shards", text));
+    }
     if (count == 0 && old > 0) Add(now, Grade::kGood, "shards", "All shards can be called again");
   }
   std::map<std::string, size_t> primaries, replicas;

@@ -20,7 +20,7 @@ const char* NameOf(Grade grade);  // good, warning or bad.
 struct ClusterEvent {
   absl::Time at;  // By Clock::Now(). If a series of moves is one event, the time of the last one.
   Grade grade = Grade::kGood;
-  std::string subject;  // The name of a node, "shards" or "moves".
+  std::string subject;  // The name of a node, "shards", "majority" or "moves".
   std::string text;
   // Only for events about moved shards: the node to which the shards have moved, and their number.
   // Moves that follow each other closely are merged into one event.
@@ -34,6 +34,9 @@ class ClusterLog {
 
   // Takes a cluster map. Ignores maps that are not newer than the last one.
   void OnMap(SharedMap map, absl::Time now);
+  // Takes how many shards serve no write for lack of a majority. No map can say that, because there
+  // is none without a majority.
+  void OnFrozenShards(uint64_t count, absl::Time now);
   const std::deque<ClusterEvent>& events() const { return events_; }  // The oldest comes first.
 
  private:
@@ -43,6 +46,7 @@ class ClusterLog {
   void AddMoves(absl::Time now, const std::string& to, size_t count, const char* what);
 
   SharedMap map_;
+  bool is_frozen_ = false;
   std::deque<ClusterEvent> events_;
 };
 

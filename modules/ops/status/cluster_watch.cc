@@ -110,6 +110,7 @@ void ClusterWatch::Report(absl::Time now) {
     }
   }
   report_ = MakeStatusReport(*map_, answers);
+  if (!report_.blind()) log_.OnFrozenShards(report_.frozen, now);
   for (auto& one : std::exchange(waiting_, {})) one->fulfill();
 }
 

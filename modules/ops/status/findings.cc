@@ -337,7 +337,8 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
                       " cannot be changed, because too few nodes are up for their replicas"),
          "Start more nodes, or give up those that are down: `troupe remove-node NAME --yes`"});
   }
-  if (!report.stalled.empty()) {
+  // Only a shard that was called knows that it waits. FindNoMajority() has counted them all.
+  if (report.stalled.size() > report.frozen) {
     std::string reported;
     for (const NodeRow& node : report.nodes) {
       if (!node.answer.notice.empty()) {
@@ -434,8 +435,8 @@ void FindMissingReplicas(const StatusReport& report, std::vector<Finding>& out) 
   const uint64_t repaired = report.under_replicated - report.awaiting;
   if (repaired > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
     out.push_back(
-        {Grade::kWarning, absl::StrCat(Count(repaired, "shard"),
-                                       " have too few replicas; new ones are being made")});
+        {Grade::kWarning, absl::StrCat(Count(repaired, "shard"), repaired == 1 ? " has" : " have",
+                                       " too few replicas; new ones are being made")});
   }
 }
 

@@ -28,6 +28,7 @@ Json JsonOf(const NodeRow& row) {
                            {"boot", row.boot},
                            {"state", row.state},
                            {"seen", row.seen},
+                           {"stopped", row.stopped},
                            {"address", row.address},
                            {"zone", row.zone},
                            {"types", row.types},
@@ -147,6 +148,7 @@ Json JsonOfShards(const StatusReport& report) {
   for (const auto& [size, count] : report.isr_sizes) sizes.Add({{absl::StrCat(size), count}});
   return Json::Object({{"total", report.shards},
                        {"unwritable", report.unwritable},
+                       {"frozen", report.frozen},
                        {"catching_up", report.catching_up},
                        {"out_of_disk", report.out_of_disk},
                        {"no_primary", report.no_primary},

@@ -81,6 +81,25 @@ TEST(ClusterLog, SaysWhoTakesOverFromADeadNode) {
   EXPECT_EQ(log.events().front().at, kNoon + absl::Seconds(1));
 }
 
+TEST(ClusterLog, TellsAStopFromAFailure) {
+  ClusterLog log;
+  log.OnMap(Share(ThreeNodes()), kNoon);
+  ClusterState map = WithoutC(ThreeNodes());
+  map.nodes[2].will_return = true;
+  log.OnMap(Share(map), kNoon);
+  EXPECT_THAT(TextsOf(log), ElementsAre(testing::StartsWith("c was stopped")));
+  EXPECT_EQ(log.events().back().grade, Grade::kWarning);
+}
+
+TEST(ClusterLog, SaysOnceThatTheMajorityIsLostAndThatItIsBack) {
+  ClusterLog log;
+  log.OnMap(Share(ThreeNodes()), kNoon);
+  for (const uint64_t frozen : {0, 6, 6, 0, 0}) log.OnFrozenShards(frozen, kNoon);
+  EXPECT_THAT(TextsOf(log),
+              ElementsAre("The voters have lost their majority, so no write is served",
+                          "A majority of the voters is back"));
+}
+
 TEST(ClusterLog, SaysThatAReplacedNodeIsForgotten) {
   ClusterLog log;
   ClusterState map = WithoutC(ThreeNodes());
