@@ -6,6 +6,24 @@ const FIRST_REPORT_MS = 2500; // The first one takes longer, because the node fi
 const LOOK_EVERY_MS = 100;
 const TRY_AGAIN_MS = 500; // The pause when all nodes have been tried.
 
+// Calls `change` as a Connection does. All tabs share one, if the browser can do that. Otherwise
+// only the visible tabs keep theirs open.
+export function followCluster(change) {
+  const readAlone = () => {
+    const connection = new Connection(change);
+    document.addEventListener("visibilitychange", () => connection.setPaused(document.hidden));
+    connection.setPaused(document.hidden);
+  };
+  if (!window.SharedWorker) return readAlone();
+  const worker = new SharedWorker("/dashboard/shared_connection.js", { type: "module" });
+  worker.onerror = readAlone;
+  worker.port.onmessage = ({ data }) => change(data);
+  worker.port.postMessage(true);
+  addEventListener("pagehide", () => worker.port.postMessage(false));
+  // The browser may have ended the worker while it kept this page for the button Back.
+  addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
+}
+
 export class Connection {
   // Calls `change` with the members of the page's state that change:
   //   report, received   the newest report, and when it came
@@ -23,7 +41,15 @@ export class Connection {
     setInterval(() => this.look(), LOOK_EVERY_MS);
   }
 
+  setPaused(paused) {
+    this.paused = paused;
+    if (!paused) return this.open();
+    this.source?.close();
+    this.source = null;
+  }
+
   open() {
+    if (this.paused || this.source) return;
     const { base } = this.nodes[this.at];
     const source = new EventSource(`${base}/cluster/events`, { withCredentials: base !== "" });
     this.source = source;

@@ -1,12 +1,10 @@
-// The dashboard of a cluster. docs/guide/monitoring.md says what it shows.
-import { ActorSearch } from "./actor_search.js";
-import { Connection } from "./connection.js";
-import { html, render, useEffect, useState } from "./htm-preact.js";
+// The overview of a cluster, and the headline that says what is wrong with it.
+import { addressOf } from "./address.js";
+import { html, useState } from "./htm-preact.js";
 import { Chart, Figures, Shards } from "./pictures.js";
 import { notePublicPorts, PublicPorts } from "./public_port.js";
 import { TopActors } from "./top_actors.js";
-import { count, duration, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
-import { Workflows } from "./workflows.js";
+import { count, duration, fullTime, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
 
 const SAMPLES_MAX = 600; // Five minutes.
 const FRESH_MS = 15_000; // How long a shard that a node has taken over is shown as new.
@@ -16,7 +14,8 @@ const Dot = ({ grade }) => html`<i class="dot ${grade}" aria-hidden="true"></i>`
 
 // ---- What is wrong
 
-function Headline({ report, received, lost }) {
+// If `brief`, it has only the worst finding, so that the view below is in sight.
+export function Headline({ report, received, lost, brief }) {
   if (!report && !lost) return html`<div class="headline"><h1>Connecting …</h1></div>`;
   let findings = report ? report.findings : [];
   if (lost) {
@@ -31,20 +30,22 @@ function Headline({ report, received, lost }) {
     text.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
   const advice = (one) =>
     one.advice && html`<span class="muted"> ${withCommands(one.advice)}.</span>`;
-  const [first, ...rest] = findings;
-  return html`<div class="headline ${first.grade}" role="status">
-    <h1>${sentence(first)}</h1>
-    ${first.advice && html`<p>${advice(first)}</p>`}
+  const [first, ...rest] = brief ? findings.slice(0, 1) : findings;
+  const repairs = html`<a href=${addressOf("repairs")}>See the work that waits or keeps failing</a>`;
+  return html`<div class="headline ${first.grade} ${brief ? "brief" : ""}" role="status">
+    <h1 tabindex="-1" data-start=${!brief || null}>${sentence(first)}</h1>
+    ${!brief && first.advice && html`<p>${advice(first)}</p>`}
     ${
       rest.length > 0 &&
       html`<ul>
         ${rest.map((one) => html`<li>${sentence(one)}${advice(one)}</li>`)}
       </ul>`
     }
+    ${!brief && !lost && first.grade !== "good" && html`<p>${repairs}</p>`}
     ${
       lost &&
       html`<p>
-        ${lost.others.map(({ name, base }) => html`<a href=${`${base}/`}>Open the page of ${name}</a>`)}
+        ${lost.others.map(({ name, base }) => html`<a href=${`${base}/${location.hash}`}>Open the page of ${name}</a>`)}
       </p>`
     }
   </div>`;
@@ -57,7 +58,7 @@ function Headline({ report, received, lost }) {
 const slowestOf = ({ types }) =>
   types.reduce((a, b) => (b.median_ms > a.median_ms ? b : a), { median_ms: 0, p99_ms: 0 });
 
-function Charts({ calls, samples, marks }) {
+function Charts({ calls, shards, samples, marks }) {
   const errors = calls.failed + calls.refused;
   const unit = (ms) => (ms === 0 ? "0" : milliseconds(ms).replace(/\.0+ /, " "));
   const slowest = slowestOf(calls);
@@ -67,7 +68,10 @@ function Charts({ calls, samples, marks }) {
       title="Calls per second"
       figures=${[
         [rate(calls.calls), "answered"],
-        [rate(errors), "with an error", errors > 0 ? "bad" : ""],
+        // Calls that wait have no error yet, and a figure of 0 would say that all is well.
+        shards.frozen > 0
+          ? [`${shards.frozen} of ${shards.total}`, "shards serve no write", "bad"]
+          : [rate(errors), "with an error", errors > 0 ? "bad" : ""],
       ]}
     >
       <${Chart}
@@ -141,7 +145,8 @@ function Types({ types, hosted }) {
 // ---- Nodes
 
 // Returns the grade of a node, and its state in words.
-function stateOf({ state, answered, seen }) {
+function stateOf({ state, answered, seen, stopped }) {
+  if (stopped) return ["warning", state === "down" ? "stopped" : "stopping"];
   if (state === "down") return ["bad", state];
   if (!answered) return ["bad", "does not answer"];
   if (state === "draining") return ["warning", state];
@@ -160,7 +165,7 @@ function Node({ node, calls, coordinates, children }) {
   const figure = ([name, value]) =>
     html`<div>
       <dt>${name}</dt>
-      <dd>${grade === "bad" ? "–" : value}</dd>
+      <dd>${grade === "bad" || !node.answered ? "–" : value}</dd>
     </div>`;
   return html`<article class="node ${grade}" data-node=${node.name} data-grade=${grade}>
     <h3>
@@ -175,7 +180,7 @@ function Node({ node, calls, coordinates, children }) {
   </article>`;
 }
 
-function Nodes({ report, placement, freshSince, marked }) {
+function Nodes({ report, placement, freshSince }) {
   const { status, calls } = report;
   const byZone = [...status.nodes].sort((a, b) => a.zone.localeCompare(b.zone));
   const kinds = [
@@ -189,7 +194,7 @@ function Nodes({ report, placement, freshSince, marked }) {
     const replicas = placement?.nodes.find(({ node }) => node === name);
     const isFresh = (id) => Date.now() - (freshSince.get(`${name} ${id}`) ?? 0) < FRESH_MS;
     if (!replicas) return null;
-    return html`<${Shards} shards=${placement.shards} ...${{ replicas, isFresh, marked }} />`;
+    return html`<${Shards} shards=${placement.shards} ...${{ replicas, isFresh }} />`;
   };
   return html`<section class="panel nodes">
     <h2>Nodes and their shards</h2>
@@ -232,7 +237,7 @@ function Events({ events, now }) {
   const shown = all ? events : events.slice(0, EVENTS_SHOWN);
   const item = ({ grade, at, text }) =>
     html`<li class=${grade}>
-      <time title=${timeOfDay(at)}>${duration(now - at)}</time><span>${text}</span>
+      <time title=${fullTime(at)}>${duration(now - at)}</time><span>${text}</span>
     </li>`;
   const more = all ? "Show fewer" : `Show all ${events.length}`;
   return html`<${Timeline} events=${shown} now=${now} />
@@ -265,48 +270,26 @@ function Moves({ status }) {
 
 // ---- Actors in trouble
 
-function Troubles({ status, setActor }) {
-  const { nodes, crashes } = status;
-  const item = (text, node) => {
-    const [actor] = text.match(/[^\s/]+\/[^\s:]+/) ?? [];
-    const show = html`<button type="button" onClick=${() => setActor(actor)}>Show state</button>`;
-    return html`<li><span>${node ? `${text}, on ${node}` : text}</span>${actor && show}</li>`;
-  };
-  const suspended = nodes.flatMap((node) =>
-    (node.suspended_actors ?? []).map((text) => item(text, node.name)),
+function Troubles({ status: { nodes, crashes } }) {
+  const list = (title, texts) =>
+    texts.length > 0 &&
+    html`<h3>${title}</h3>
+      <ul class="entries">
+        ${texts.map((text) => html`<li>${text}</li>`)}
+      </ul>`;
+  const suspended = nodes.flatMap(({ name, suspended_actors = [] }) =>
+    suspended_actors.map((text) => `${text}, on ${name}`),
   );
-  const long = nodes.flatMap((node) =>
-    (node.long_turns ?? []).map(({ turn, seconds }) =>
-      item(`${turn}, for ${Math.round(seconds)} s`, node.name),
+  return [
+    list("Suspended actors", suspended),
+    list(
+      "Crashes in the last hour",
+      crashes.map(({ at, text }) => `${text}, at ${fullTime(at * 1000)}`),
     ),
-  );
-  const crashed = crashes.map(
-    ({ at, text }) =>
-      html`<li><span>${`${text}, at ${new Date(at * 1000).toLocaleTimeString()}`}</span></li>`,
-  );
-  const tally = ({ count, examples }, command) => [
-    ...examples.map((text) => item(text)),
-    ...(count > 0 ? [html`<li><span>${count} in all: see <code>${command}</code></span></li>`] : []),
   ];
-  const list = (items) =>
-    items.length > 0
-      ? html`<ul class="troubles">
-          ${items}
-        </ul>`
-      : html`<p class="muted">None.</p>`;
-  return html`<h3>Paused runs</h3>
-    ${list(tally(status.paused_runs, "troupe runs"))}
-    <h3>Dead letters</h3>
-    ${list(tally(status.dead_letters, "troupe dead-letters"))}
-    <h3>Suspended actors</h3>
-    ${list(suspended)}
-    <h3>Methods that have been running for more than a second</h3>
-    ${list(long)}
-    <h3>Crashes in the last hour</h3>
-    ${list(crashed)}`;
 }
 
-// ---- The page
+// ---- The overview
 
 const samples = []; // The figures of the last minutes, for the charts.
 const freshSince = new Map(); // When each node took over each shard. The keys are "NODE SHARD".
@@ -328,77 +311,34 @@ function notePlacement(placement, before) {
   }
 }
 
-const focusSearch = (event) => {
-  event.preventDefault();
-  document.getElementById("actor").focus();
-};
-
-function onKey(event) {
-  const types = event.target.tagName === "INPUT";
-  if (event.key === "/" && !types && !event.ctrlKey && !event.metaKey) focusSearch(event);
+// Takes what a Connection has told, also while another view is shown. `old` is what was known before.
+export function noteNews(news, old) {
+  if (news.placement) notePlacement(news.placement, old.placement);
+  if (news.report) noteReport(news.report, news.received);
 }
 
-function Page() {
-  const [state, setState] = useState({ report: null, placement: null, lost: null, base: "" });
-  const [actor, setActor] = useState(() => decodeURIComponent(location.hash.slice(1)));
-  const [marked, setMarked] = useState(null);
-  useEffect(() => {
-    new Connection((news) =>
-      setState((old) => {
-        if (news.placement) notePlacement(news.placement, old.placement);
-        if (news.report) noteReport(news.report, news.received);
-        return { ...old, ...news };
-      }),
-    );
-    addEventListener("keydown", onKey);
-  }, []);
-  useEffect(() => {
-    history.replaceState(null, "", actor ? `#${encodeURIComponent(actor)}` : "/");
-  }, [actor]);
-  const { report, placement, received, lost, base } = state;
-  const grade = lost ? "bad" : (report?.findings[0].grade ?? "good");
-  useEffect(() => {
-    document.title = `${{ good: "", warning: "⚠ ", bad: "✖ " }[grade]}troupe`;
-  }, [grade]);
-
-  const headline = html`<${Headline} ...${{ report, received, lost }} />`;
-  if (!report) return html`<main>${headline}</main>`;
+export function Overview({ report, placement, received }) {
   const { calls, status } = report;
   const events = report.events
     .map((event) => ({ ...event, at: received - event.seconds_ago * 1000 }))
     .reverse();
   const failures = events.filter((event) => event.grade !== "good");
-  const types = status.types.map(({ name }) => name);
-  const summary = `${plural(status.nodes_up, "node")} up, ${plural(status.actors, "active actor")}`;
-  return html`<a class="skip" href="#actor" onClick=${focusSearch}>Search for an actor</a>
-    <header>
-      <strong>troupe</strong>
-      <span class="muted">${summary}</span>
-      <span class="live muted">${lost ? "connection lost" : `live from ${report.node}`}</span>
-    </header>
-    <main class=${lost?.all ? "stale" : ""}>
-      ${headline}
-      <${Charts} calls=${calls} samples=${samples} marks=${failures} />
-      <${PublicPorts} status=${status} samples=${samples} marks=${failures} />
-      <${Nodes} ...${{ report, placement, freshSince, marked }} />
-      <section class="panel history">
-        <h2>What has happened</h2>
-        <${Events} events=${events} now=${received} />
-        <h2>What moves, and why</h2>
-        <${Moves} status=${status} />
-      </section>
-      <${Workflows} base=${base} hosted=${JSON.stringify([types, status.nodes_up])} />
-      <section class="panel types">
-        <h2>Actor types</h2>
-        <${Types} types=${calls.types} hosted=${status.types} />
-        <${TopActors} top=${status.top} setActor=${setActor} />
-        <${Troubles} status=${status} setActor=${setActor} />
-      </section>
-      <section class="panel search">
-        <h2>Look at an actor <kbd>/</kbd></h2>
-        <${ActorSearch} onShard=${setMarked} ...${{ base, types, actor, setActor }} />
-      </section>
-    </main>`;
+  return html`<${Charts} calls=${calls} shards=${status.shards} samples=${samples} marks=${failures} />
+    <${PublicPorts} status=${status} samples=${samples} marks=${failures} />
+    <${Nodes} ...${{ report, placement, freshSince }} />
+    <section class="panel history">
+      <h2>What has happened</h2>
+      <${Events} events=${events} now=${received} />
+      <h2>What moves, and why</h2>
+      <${Moves} status=${status} />
+    </section>
+    <section class="panel types">
+      <h2>Actor types</h2>
+      <${Types} types=${calls.types} hosted=${status.types} />
+      <${Troubles} status=${status} />
+    </section>
+    <section class="panel notable">
+      <h2>Notable actors</h2>
+      <${TopActors} top=${status.top} />
+    </section>`;
 }
-
-render(html`<${Page} />`, document.getElementById("page"));

@@ -76,8 +76,8 @@ export function Chart({ lines, unit, least, samples, marks }) {
     draw();
     const dark = matchMedia("(prefers-color-scheme: dark)");
     dark.addEventListener("change", draw);
-    const size = new ResizeObserver(() =>
-      plot.current.setSize({ width: place.current.clientWidth, height: HEIGHT }),
+    const size = new ResizeObserver(([{ target }]) =>
+      plot.current.setSize({ width: target.clientWidth, height: HEIGHT }),
     );
     size.observe(place.current);
     return () => {
@@ -101,7 +101,7 @@ export function Figures({ title, figures, children }) {
   </section>`;
 }
 
-function drawShards(canvas, shards, kinds, marked) {
+function drawShards(canvas, shards, kinds) {
   const columns = shards <= 64 ? 16 : shards <= 512 ? 32 : 64;
   const rows = Math.ceil(shards / columns);
   const step = canvas.clientWidth / columns;
@@ -111,24 +111,19 @@ function drawShards(canvas, shards, kinds, marked) {
   canvas.style.aspectRatio = `${columns} / ${rows}`;
   const pen = canvas.getContext("2d");
   pen.scale(devicePixelRatio, devicePixelRatio);
-  const names = ["none", "learner", "follower", "primary", "fresh", "text"];
+  const names = ["none", "learner", "follower", "primary", "fresh"];
   const colours = Object.fromEntries(names.map((name) => [name, colour(name)]));
   for (let id = 0; id < shards; ++id) {
     const x = (id % columns) * step;
     const y = Math.floor(id / columns) * step;
     pen.fillStyle = colours[kinds.get(id) || "none"];
     pen.fillRect(x, y, side, side);
-    if (id !== marked) continue;
-    pen.strokeStyle = colours.text;
-    pen.lineWidth = 2;
-    pen.strokeRect(x, y, side, side);
   }
 }
 
 // Each shard is a square, at the same place for each node. The function `isFresh` returns true for
-// a shard if the node has become its primary just now. `marked` is the number of a shard to
-// highlight, or null.
-export function Shards({ shards, replicas, isFresh, marked }) {
+// a shard if the node has become its primary just now.
+export function Shards({ shards, replicas, isFresh }) {
   const canvas = useRef(null);
   const draw = () => {
     const kinds = new Map([
@@ -136,13 +131,13 @@ export function Shards({ shards, replicas, isFresh, marked }) {
       ...replicas.followers.map((id) => [id, "follower"]),
       ...replicas.primaries.map((id) => [id, isFresh(id) ? "fresh" : "primary"]),
     ]);
-    drawShards(canvas.current, shards, kinds, marked);
+    drawShards(canvas.current, shards, kinds);
   };
   const newest = useRef(null);
   newest.current = draw;
   useEffect(draw);
   useEffect(() => {
-    const size = new ResizeObserver(() => newest.current());
+    const size = new ResizeObserver(() => canvas.current && newest.current());
     size.observe(canvas.current);
     return () => size.disconnect();
   }, []);

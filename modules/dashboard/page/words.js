@@ -23,3 +23,18 @@ export const duration = (ms) => {
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
   return seconds < 86400 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} d`;
 };
+
+// Returns the milliseconds of a time in JSON, or NaN if there is none.
+export const timeOf = (text) => (text ? Date.parse(text.replace(/(\.\d{3})\d+/, "$1")) : NaN);
+
+// All times are in the browser's zone, and say so: 2030-01-31 12:00:00 GMT+1.
+const ZONE = new Intl.DateTimeFormat("en-GB", { timeZoneName: "short" });
+export const fullTime = (ms) => {
+  if (!Number.isFinite(ms)) return "never";
+  const zone = ZONE.formatToParts(ms).find(({ type }) => type === "timeZoneName").value;
+  return `${new Date(ms).toLocaleString("sv")} ${zone}`;
+};
+
+// The node's sentence about a wait gives its limit in UTC.
+export const withLocalTimes = (text) =>
+  text.replace(/(?<= until )\d{4}-\d\d-\d\dT[\d:]{8}Z/g, (time) => fullTime(timeOf(time)));

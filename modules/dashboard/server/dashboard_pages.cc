@@ -18,6 +18,18 @@ namespace {
 constexpr size_t kNodesMax = 32;  // The page may send requests to this many nodes.
 constexpr absl::Duration kStatusLimit = absl::Seconds(5);
 
+// The paths of the module `http` that the page reads.
+constexpr const char* kReadByPage[] = {"/actors/TYPE",
+                                       "/actors/TYPE/KEY",
+                                       "/actors/TYPE/KEY/listWorkflows",
+                                       "/actors/TYPE/KEY/describeWorkflow",
+                                       "/workflows",
+                                       "/runs",
+                                       "/runs/WHICH",
+                                       "/dead-letters",
+                                       "/dead-letters/WHICH",
+                                       "/openapi.json"};
+
 std::string ContentTypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
@@ -42,16 +54,17 @@ std::unique_ptr<HttpPages> Dashboard::StartPages(Host& host, JsonCalls& calls,
 
 HttpPages::Kind DashboardPages::KindOf(const HttpRequest& request) const {
   if (const auto* route = FindRoute(kDashboardRoutes, request)) return route->id;
-  const bool shows_actors =
-      HasPath(request, "/actors/TYPE") || HasPath(request, "/actors/TYPE/KEY");
-  return shows_actors ? Kind::kData : Kind::kNone;
+  return Kind::kNone;
 }
 
+// A page whose node has died reads from another one. It may change nothing there, because another
+// program may have the address of a dead node.
 bool DashboardPages::AllowsScript(const HttpRequest& request) {
+  const auto is_asked = [&request](const char* path) { return HasPath(request, path); };
   const Kind kind = KindOf(request);
-  const bool reads = kind == Kind::kData || HasPath(request, "/actors/TYPE/KEY/listWorkflows") ||
-                     HasPath(request, "/actors/TYPE/KEY/describeWorkflow");
-  return kind == Kind::kFile || (reads && IsNode(request.origin));
+  return kind == Kind::kFile ||
+         ((kind == Kind::kData || std::ranges::any_of(kReadByPage, is_asked)) &&
+          IsNode(request.origin));
 }
 
 bool DashboardPages::Has(const HttpRequest& request) const {
@@ -61,7 +74,7 @@ bool DashboardPages::Has(const HttpRequest& request) const {
 kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify&) {
   const auto& path = request.path;
   if (path.empty() || path[0] == "dashboard") return ShowFile(request);
-  if (HasPath(request, "/cluster/workflows")) return ShowTypesWithWorkflows();
+  if (HasPath(request, "/cluster/types")) return ShowTypes();
   return ShowStatus();
 }
 
@@ -118,8 +131,7 @@ kj::Promise<HttpReply> DashboardPages::ShowStatus() {
       .attach(kj::mv(reader));
 }
 
-// The page asks only for the workflows of these types, because a query costs time for each actor.
-kj::Promise<HttpReply> DashboardPages::ShowTypesWithWorkflows() {
+kj::Promise<HttpReply> DashboardPages::ShowTypes() {
   const SharedMap map = pages_.map();
   if (map == nullptr) return NoMapYet();
   kj::Vector<kj::Promise<JsonCalls::SharedSchema>> asked;
@@ -129,9 +141,12 @@ kj::Promise<HttpReply> DashboardPages::ShowTypesWithWorkflows() {
   }
   return kj::joinPromises(asked.releaseAsArray())
       .then([](kj::Array<JsonCalls::SharedSchema>&& all) {
-        std::vector<std::string> types;
+        std::vector<Json> types;
         for (const auto& schema : all) {
-          if (schema != nullptr && schema->Find("listWorkflows")) types.push_back(schema->name());
+          if (schema == nullptr) continue;
+          types.push_back(Json::Object({{"name", schema->name()},
+                                        {"state", schema->state().has_value()},
+                                        {"workflows", schema->Find("listWorkflows") != nullptr}}));
         }
         return HttpReply{.body = Json::Object({{"types", types}}).text()};
       });

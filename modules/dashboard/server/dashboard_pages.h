@@ -3,7 +3,7 @@
 //   GET /                    the page; its other files are under /dashboard/
 //   GET /cluster             the status of the cluster, as JSON
 //   GET /cluster/events      the same as server-sent events, about twice per second
-//   GET /cluster/workflows   the names of the types that have workflows
+//   GET /cluster/types       the hosted types, and whether each has a state and workflows
 //
 // For one event loop only.
 #pragma once
@@ -30,7 +30,7 @@ inline constexpr HttpRoute<HttpPages::Kind> kDashboardRoutes[] = {
     {HttpPages::Kind::kFile, "GET, HEAD", "/dashboard/FILE"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster/events"},
-    {HttpPages::Kind::kData, "GET, HEAD", "/cluster/workflows"},
+    {HttpPages::Kind::kData, "GET, HEAD", "/cluster/types"},
 };
 
 class DashboardPages final : public HttpPages {
@@ -51,13 +51,12 @@ class DashboardPages final : public HttpPages {
   }
   absl::StatusOr<std::unique_ptr<Events>> OpenEvents(const std::string& address) override;
   const char* paths() const override {
-    return ", /cluster, /cluster/events, /cluster/workflows or / for the "
-           "dashboard";
+    return ", /cluster, /cluster/events, /cluster/types or / for the dashboard";
   }
 
   HttpReply ShowFile(const HttpRequest& request);
   kj::Promise<HttpReply> ShowStatus();
-  kj::Promise<HttpReply> ShowTypesWithWorkflows();
+  kj::Promise<HttpReply> ShowTypes();
 
   // Returns true if `origin`, such as "http://10.0.0.1:7100", is the address of a node of the
   // cluster. Dashboard pages that were loaded from other nodes may read data from this node, for

@@ -1,20 +1,31 @@
-# A real browser looks at the dashboard while nodes are killed, on machines that have Chromium,
-# Node.js and its package playwright-core. The pictures are then in the folder screenshots/.
+# A real browser uses the dashboard of real nodes. The pictures are then in the folder screenshots/.
+# `./dev` installs Chromium, Node.js and playwright-core before it configures a build for all tests.
+set(shop ${PROJECT_SOURCE_DIR}/samples/shop)
+troupe_test_node(troupe-till-shop SOURCES shop_node.cc DEPENDS troupe::all)
+troupe_schema(troupe-till-shop till.capnp ${shop}/shop.capnp)
+target_include_directories(troupe-till-shop PRIVATE ${shop})
+
+find_program(TROUPE_node node)
 find_program(TROUPE_chromium chromium)
 find_path(TROUPE_playwright playwright-core/package.json
-  PATHS ENV NODE_PATH /usr/lib/node_modules /usr/local/lib/node_modules /usr/share/nodejs)
-if(TROUPE_node AND TROUPE_chromium AND TROUPE_playwright)
-  set(pictures ${PROJECT_BINARY_DIR}/screenshots)
-  file(MAKE_DIRECTORY ${pictures})
-  add_custom_target(dashboard_test ALL)
-  add_dependencies(dashboard_test clients_nodes troupe-trips)
-  troupe_add_test(dashboard_test TIMEOUT 360
-    COMMAND ${TROUPE_node} --test ${CMAKE_CURRENT_SOURCE_DIR}/dashboard.test.mjs)
-  set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}
-    CHROMIUM=${TROUPE_chromium} SCREENSHOTS=${pictures} SLOWDOWN=${TROUPE_TEST_SLOWDOWN})
-  troupe_real_nodes(dashboard_test)
-  set_tests_properties(dashboard_test PROPERTIES ENVIRONMENT "${environment}")
-else()
-  message(STATUS "The test of the dashboard is left out: it needs chromium, node and playwright-core "
-    "(apt install chromium nodejs npm; npm install --global playwright-core)")
+  PATHS ${PROJECT_SOURCE_DIR}/build/browser/node_modules ENV NODE_PATH NO_DEFAULT_PATH)
+if(NOT (TROUPE_node AND TROUPE_chromium AND TROUPE_playwright))
+  message(STATUS "The tests of the dashboard are left out: `./dev test dashboard` installs what they need")
+  return()
 endif()
+
+set(pictures ${PROJECT_BINARY_DIR}/screenshots)
+file(MAKE_DIRECTORY ${pictures})
+set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}
+  CHROMIUM=${TROUPE_chromium} SCREENSHOTS=${pictures} SLOWDOWN=${TROUPE_TEST_SLOWDOWN})
+# browser_test(name script program)
+function(browser_test name script program)
+  add_custom_target(${name} ALL)
+  add_dependencies(${name} ${program})
+  troupe_add_test(${name} TIMEOUT 400 COMMAND ${TROUPE_node} --test ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+  troupe_real_nodes(${name})
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}")
+endfunction()
+
+browser_test(dashboard_test dashboard.test.mjs troupe-hello)
+browser_test(dashboard_shop_test shop.test.mjs troupe-till-shop)

@@ -11,6 +11,7 @@
 #include "troupe/http/server/http_one_actor.h"
 #include "troupe/http/server/http_origins.h"
 #include "troupe/http/server/http_rights.h"
+#include "troupe/http/server/http_workflows.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
@@ -124,6 +125,8 @@ kj::Promise<HttpReply> HttpGateway::Handle(HttpPath path, const HttpRequest& req
       return ShowOrPatchActor(host_, calls_, request, std::move(body), identify).AsPromise();
     case HttpPath::kRepair:
       return RepairByHttp(calls_, request, identify);
+    case HttpPath::kWorkflows:
+      return ListWorkflowsByHttp(host_, calls_, request, identify);
     case HttpPath::kSchema:
       return ShowSchema(request.path[1]);
     case HttpPath::kOpenApi:
@@ -236,6 +239,8 @@ HttpReply HttpGateway::StreamEvents(const HttpRequest& request, const Identify& 
 
 bool HttpGateway::Allows(const HttpRequest& request) {
   if (request.origin.empty() || HasOrigin(options_.origins, request.origin)) return true;
+  if (more_ != nullptr && IsFromOwnPage(request, host_.network().encrypts() ? "https:" : "http"))
+    return true;
   const bool harmless = request.reads() || request.method == kj::HttpMethod::OPTIONS;
   return harmless && more_ != nullptr && more_->AllowsScript(request);
 }

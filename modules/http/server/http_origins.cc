@@ -86,4 +86,11 @@ bool IsOwnOrigin(std::string_view origin, std::string_view host, MissingPort mis
          (of_host.empty() && missing == MissingPort::kIsUnknown);
 }
 
+// If the browser gives its own verdict, that also tells the two default ports apart.
+bool IsFromOwnPage(const HttpRequest& request, std::string_view scheme) {
+  const std::string site = request.Header("sec-fetch-site");
+  return request.origin.starts_with(scheme) && (site.empty() || site == "same-origin") &&
+         IsOwnOrigin(request.origin, request.host, MissingPort::kIsDefault);
+}
+
 }  // namespace troupe

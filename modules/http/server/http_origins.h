@@ -39,5 +39,8 @@ bool IsSafeHost(std::string_view host, const std::vector<std::string>& names);
 enum class MissingPort : uint8_t { kIsDefault, kIsUnknown };
 // Says whether `origin` is the site to which a request with this header Host was sent.
 bool IsOwnOrigin(std::string_view origin, std::string_view host, MissingPort missing);
+// Says whether a script has sent the request to the very site from which its page has come. That is
+// only proof if the host is safe, too. `scheme` is how the origin must begin.
+bool IsFromOwnPage(const HttpRequest& request, std::string_view scheme);
 
 }  // namespace troupe

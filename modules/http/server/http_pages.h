@@ -1,5 +1,5 @@
 // HttpPages: further paths that another module adds to the HTTP server, such as the dashboard. They
-// can only be read.
+// can only be read. Their scripts may send any request to the node from which they have come.
 //
 // Each worker has its own object.
 #pragma once
@@ -33,7 +33,7 @@ class HttpPages {
   // the pages themselves may read it from a browser.
   enum class Kind : uint8_t { kNone, kFile, kData };
   virtual Kind KindOf(const HttpRequest& request) const = 0;
-  // Returns true if a script may send this request, although the settings do not allow its site.
+  // Returns true if a script of another site may read this, although the settings do not allow it.
   virtual bool AllowsScript(const HttpRequest& request) = 0;
 
   virtual bool Has(const HttpRequest& request) const = 0;

@@ -394,6 +394,22 @@ TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
   EXPECT_THAT(Ask(0, Get("/cluster", origin("evil.example"))), StartsWith("HTTP/1.1 403"));
   EXPECT_THAT(Ask(0, Get("/actors", origin(other))), StartsWith("HTTP/1.1 403"));
 
+  // Only the node's own page may act, and it has no more rights than a command.
+  const auto act = [&](const std::string& path, const std::string& host, const std::string& more) {
+    return Ask(0, absl::StrCat("POST ", path, " HTTP/1.1\r\nHost: ", host, "\r\n", more, "\r\n"));
+  };
+  const std::string retry = "/dead-letters/*/retry", deposit = "/actors/Account/ann/deposit";
+  EXPECT_THAT(act(retry, own, origin(own)), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(act(deposit, own, origin(own)), StartsWith("HTTP/1.1 401"));
+  EXPECT_THAT(Ask(0, Get("/actors/Account", origin(other))), StartsWith("HTTP/1.1 401"));
+  for (const std::string& from :
+       {origin(other), origin("evil.example"), std::string("Origin: null\r\n"),
+        origin(own) + "Sec-Fetch-Site: same-site\r\n",
+        std::string("Sec-Fetch-Site: cross-site\r\n")})
+    EXPECT_THAT(act(retry, own, from), StartsWith("HTTP/1.1 403")) << from;
+  EXPECT_THAT(act(retry, "evil.example:7100", origin("evil.example:7100")),
+              StartsWith("HTTP/1.1 403"));
+
   std::vector<std::unique_ptr<Socket>> readers;
   for (int i = 0; i < 48; ++i) {
     readers.push_back(std::make_unique<Socket>(own));
