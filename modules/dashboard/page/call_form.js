@@ -15,6 +15,9 @@ import { change, LONG_LIMIT_MS, pathOf, Problem, read, SessionContext, typeOf } 
  * @property {boolean} secret
  */
 
+/** By the type in JSON Schema. @type {Record<string, Field["kind"] | undefined>} */
+const KINDS = { string: "text", integer: "integer", boolean: "boolean" };
+
 /** Leaves out the alternatives of a type, such as null. @param {Schema} api @param {Schema} schema @returns {Schema} */
 function plainOf(api, schema) {
   if (schema.$ref) return plainOf(api, api.components.schemas[schema.$ref.split("/").at(-1)]);
@@ -25,8 +28,7 @@ function plainOf(api, schema) {
 function fieldOf(api, name, schema) {
   const plain = plainOf(api, schema);
   const [type] = [plain.type].flat();
-  const kinds = /** @type {const} */ ({ string: "text", integer: "integer", boolean: "boolean" });
-  const kind = plain.enum ? "choice" : (kinds[/** @type {keyof kinds} */ (type)] ?? "json");
+  const kind = plain.enum ? "choice" : (KINDS[type] ?? "json");
   const members = plain.properties ? ` with ${Object.keys(plain.properties).join(", ")}` : "";
   const form = plain.description ?? plain.format ?? plain.contentEncoding ?? "text";
   return {

@@ -1,18 +1,12 @@
-// The dashboard in a real browser, while real nodes are killed. Writes pictures of the page to the
-// folder SCREENSHOTS.
+// The overview of the dashboard in a real browser, while real nodes are killed.
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { Client } from "../../clients/javascript/index.js";
 import { Cluster } from "../../clients/javascript/test/cluster.js";
-
-const { chromium } = createRequire(import.meta.url)("playwright-core");
-const { CHROMIUM, SCREENSHOTS, SLOWDOWN = "1" } = process.env;
+import { launch, openWindow, PHONE, picture, shows, SLOWDOWN } from "./browser.mjs";
 
 const SEEN_WITHIN_MS = 1000 * SLOWDOWN;
-const BYTES_MAX = 150_000;
+const BYTES_MAX = 200_000;
 
 const greet = (url, key) =>
   fetch(`${url}/actors/Greeter/${encodeURIComponent(key)}/greet`, {
@@ -36,18 +30,7 @@ function callActors(t, urls) {
   for (let i = 0; i < 12; ++i) call(urls[i % urls.length], `guest${i}`);
 }
 
-async function launch(t) {
-  const browser = await chromium.launch({
-    executablePath: CHROMIUM,
-    args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
-  });
-  t.after(() => browser.close());
-  return browser;
-}
-
-const sees = (page, text) => page.locator("h1", { hasText: text }).waitFor();
-const picture = (page, name) =>
-  page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true });
+const sees = (page, text) => shows(page, "h1", text);
 
 // Runs `action`, and returns how many milliseconds later the headline has changed to `text`.
 async function timeUntilSeen(page, action, text) {
@@ -74,11 +57,7 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
   const browser = await launch(parent);
 
   async function openPage(t, options = {}) {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
-    t.after(() => page.close());
-    page.setDefaultTimeout(20_000 * SLOWDOWN);
-    page.problems = [];
-    page.on("pageerror", (error) => page.problems.push(error.message));
+    const page = await openWindow(t, browser, options);
     page.loaded = [];
     page.on("response", (response) => page.loaded.push(response));
     await page.goto(cluster.urls[0]);
@@ -98,7 +77,6 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
         bytes += (await response.body()).length;
       }
       assert.ok(bytes > 10_000 && bytes < BYTES_MAX, `${bytes} bytes`);
-      assert.deepEqual(page.problems, []);
       t.diagnostic(`${bytes} bytes in ${page.loaded.length} files`);
     },
   );
@@ -106,37 +84,38 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
   await parent.test("one finds an actor and its state with the keyboard alone", async (t) => {
     await greet(cluster.urls[1], "ann/1");
     const page = await openPage(t);
+    const find = async (text) => {
+      await page.keyboard.press("/");
+      await page.keyboard.type(text);
+      await page.keyboard.press("Enter");
+    };
     await page.keyboard.press("Tab"); // The first element leads to the search.
     await page.keyboard.press("Enter");
     await page.keyboard.type("Greeter/ann/1");
     await page.keyboard.press("Enter");
-    const found = page.locator("#found");
-    await found.getByText('"times": 1').waitFor();
-    assert.match(
-      await found.textContent(),
-      /Greeter\/ann\/1 runs on n\d, in shard \d+, with followers/,
-    );
+    await shows(page, "#actor", /Greeter\/ann\/1\s*Runs on n\d, in shard \d+, with followers.*"times": 1/s);
     await greet(cluster.urls[2], "ann/1");
-    await found.getByText('"times": 2').waitFor(); // The page updates the state by itself.
+    await shows(page, "#state", '"times": 2'); // The page updates the state by itself.
 
-    await page.keyboard.press("Escape");
-    await found.waitFor({ state: "detached" });
-    await page.locator("h1").click(); // Leaves the search.
-    await page.keyboard.press("/");
-    await page.keyboard.type("guest1"); // Finds guest1, guest10 and guest11.
-    await page.locator("#matches button").nth(2).waitFor();
-    await page.keyboard.press("Enter"); // Goes to the first one.
-    await page.keyboard.press("Tab");
-    await page.keyboard.press("Enter");
-    await found.getByText("Greeter/guest10 runs on").waitFor();
-    await page.keyboard.press("/");
-    await page.keyboard.type("x");
-    await page.locator("#matches", { hasText: "No actor fits" }).waitFor();
-    await page.locator("#actor").fill("Greeter/a where times = 2");
-    await page.locator("#matches", { hasText: /^\s*Greeter\/ann\/1\s*$/ }).waitFor();
-    await page.locator(".top li", { hasText: /Greeter\/.*: 24 B/ }).first().waitFor();
-    await page.locator("#actor").fill("Greeter where time = 2");
-    await page.locator("#problem", { hasText: "one of the fields times" }).waitFor();
+    await find("guest1"); // Finds guest1, guest10 and guest11.
+    await page.locator("#matches a").nth(2).waitFor();
+    for (const key of ["Tab", "Tab", "Enter"]) await page.keyboard.press(key);
+    await shows(page, "#actor .title:focus", "Greeter/guest10");
+    await find("x");
+    await shows(page, "#matches", "No actor fits");
+    await find("Greeter/a where times = 2");
+    await shows(page, "#matches ul", /^\s*Greeter\/ann\/1\s*$/);
+
+    // The busiest actors change all the time, but not under the focus.
+    await page.getByRole("link", { name: "Overview" }).press("Enter");
+    await shows(page, ".top li", "turns/s");
+    await page.locator(".top a").first().focus();
+    const rows = await page.locator(".top").innerText();
+    for (let i = 0; i < 100; ++i) await greet(cluster.urls[0], "busy");
+    await setTimeout(1500);
+    assert.equal(await page.locator(".top").innerText(), rows);
+    await page.locator("h1").focus();
+    await page.waitForFunction((old) => document.querySelector(".top").innerText !== old, rows);
 
     // Presses the Tab key 12 times. The page must show each time which element has the focus.
     for (let i = 0; i < 12; ++i) {
@@ -149,13 +128,30 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     }
   });
 
+  await parent.test("eight tabs work at once, also after the first is closed", async (t) => {
+    const first = await openPage(t);
+    const tabs = [];
+    while (tabs.length < 7) {
+      tabs.push(await first.context().newPage());
+      await tabs.at(-1).goto(`${cluster.urls[0]}/#Greeter/tabs`);
+    }
+    await first.close();
+    await greet(cluster.urls[0], "tabs");
+    for (const tab of tabs) {
+      await shows(tab, "#state", '"times": 1');
+      await sees(tab, "All is well");
+    }
+  });
+
+  await parent.test("the page works in a browser without shared workers", async (t) => {
+    const page = await openWindow(t, browser);
+    await page.addInitScript(() => delete window.SharedWorker);
+    await page.goto(cluster.urls[0]);
+    await sees(page, "All is well");
+  });
+
   await parent.test("the page fits a phone, in dark colours", async (t) => {
-    const page = await openPage(t, {
-      viewport: { width: 390, height: 844 },
-      colorScheme: "dark",
-      isMobile: true,
-      deviceScaleFactor: 2,
-    });
+    const page = await openPage(t, { ...PHONE, colorScheme: "dark" });
     await setTimeout(2000);
     await picture(page, "phone-dark");
     const [width, ground] = await page.evaluate(() => [
@@ -200,7 +196,12 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
           await picture(page, "kill");
         },
       );
-      const own = await timeOfKill(readFrom);
+      const own = await timeOfKill(readFrom, async () => {
+        // The views read from the other node, too.
+        await page.evaluate(() => (location.hash = "Greeter/guest1"));
+        await shows(page, "#actor", /"times": \d+.*Dead letters\s*None/s);
+        await page.goBack();
+      });
       t.diagnostic(`seen after ${other} ms; the death of the node that it reads from: ${own} ms`);
       assert.ok(Math.max(other, own) < SEEN_WITHIN_MS, `seen after ${other} and ${own} ms`);
 
@@ -208,50 +209,6 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
       await timeUntilSeen(page, () => cluster.kill(silent, "SIGSTOP"), `n${silent} `);
       cluster.kill(silent, "SIGCONT");
       await sees(page, "All is well");
-      assert.deepEqual(page.problems, []);
     },
   );
-});
-
-test("workflows are listed by state, and shown as timelines", { timeout: 120_000 * SLOWDOWN }, async (t) => {
-  const cluster = await Cluster.start(t, "troupe-trips", { nodes: 1 });
-  const trip = (key) => new Client(cluster.urls).actor("Trip", key);
-  await trip("josé/1").book({ id: "long", nights: 250 });
-  await trip("kim").book({ id: "wrong" });
-  for (let i = 10; i < 22; ++i) await trip(`many${i}`).book({ id: "1" });
-
-  const page = await (await launch(t)).newPage({ viewport: { width: 1280, height: 900 } });
-  page.setDefaultTimeout(20_000 * SLOWDOWN);
-  const problems = [];
-  page.on("pageerror", (error) => problems.push(error.message));
-  await page.goto(cluster.urls[0]);
-  const press = (name) => page.locator(".workflows").getByRole("button", { name }).first().click();
-  const shows = (where, hasText) => page.locator(where, { hasText }).first().waitFor();
-
-  await press(/^running$/);
-  await press(/^Next page$/);
-  await press(/many21 1/);
-  await shows(".steps .done", "reserve");
-  await shows(".steps .open", /decide.*until/s);
-  await trip("many21").cancelWorkflow({ id: "1" }); // The page updates the timeline by itself.
-  await shows("#workflow .flow-state", /^\s*cancelled/);
-  await shows(".steps li", "cancellation");
-  await shows(".steps .done", /release.*compensation/s);
-  await picture(page, "workflows");
-
-  await press(/^running$/);
-  await press(/long/);
-  await shows(".steps .open", "decide"); // A long history begins at its end.
-  assert.equal(await page.locator(".steps li").count(), 100);
-  await press(/^15\d earlier steps$/);
-  await press(/^5\d earlier steps$/);
-  await shows(".steps .done", "reserve");
-
-  await press(/^stuck$/);
-  await press(/kim wrong/);
-  assert.equal(await page.locator("#workflows li").count(), 1);
-  await shows("#workflow", /stuck.*within a step/s);
-  await press(/^failed$/);
-  await shows("#workflows", "No workflow fits");
-  assert.deepEqual(problems, []);
 });

@@ -83,4 +83,11 @@ export class Cluster {
   kill(index, signal = "SIGKILL") {
     this.#nodes[index].process.kill(signal);
   }
+
+  // The same, but waits until the node has ended.
+  end(index, signal) {
+    const ended = once(this.#nodes[index].process, "exit");
+    this.kill(index, signal);
+    return ended;
+  }
 }
