@@ -23,7 +23,7 @@ namespace {
 constexpr size_t kCredentialBytesMin = 8;
 constexpr size_t kSecretBytesMin = 4;
 constexpr size_t kTokenBytesMin = 24;
-constexpr size_t kSecretsMax = 1000;  // Each shown text is searched for each of them.
+constexpr size_t kSecretsMax = 256;  // Each shown text is searched for each of them.
 constexpr std::string_view kCutMark = "…";
 constexpr char kBlanks[] = " \t\r\n";
 
@@ -239,7 +239,7 @@ void Redaction::Learn(std::string_view secret, size_t bytes_min) {
 
 std::string Redaction::Text(std::string text) const {
   for (const std::string& secret : values_) {
-    absl::StrReplaceAll({{secret, kHiddenSecret}}, &text);
+    if (text.find(secret) != text.npos) absl::StrReplaceAll({{secret, kHiddenSecret}}, &text);
     if (!text.ends_with(kCutMark)) continue;
     // The cut may have gone through the secret.
     const std::string_view kept(text.data(), text.size() - kCutMark.size());

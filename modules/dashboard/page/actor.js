@@ -21,7 +21,11 @@ const ENTRIES_OF_PAGE = 50;
 function MapEntries({ actor, name }) {
   /** @type {(session: import("./requests.js").Session, after?: string) => Promise<import("./loading.js").Page<Fields>>} */
   const load = async (session, after) => {
-    const { entries, next } = await read(session, pathOf(actor), { map: name, after, limit: ENTRIES_OF_PAGE });
+    const { entries, next } = await read(session, pathOf(actor), {
+      map: name,
+      after,
+      limit: ENTRIES_OF_PAGE,
+    });
     return { items: entries, next: next && (() => load(session, next)) };
   };
   const pages = usePages(JSON.stringify(["map", actor, name]), load, 5 * LOOK_EVERY_MS);
@@ -62,7 +66,10 @@ function Contents({ found, reload }) {
   /** @param {Fields} reminder */
   const ofReminder = ({ name, due, repeats }) =>
     html`<li>
-      <div><b>${name}</b><${Facts} of=${[["due", html`<${Time} at=${due} />`], ["repeats", repeats]]} /></div>
+      <div><b>${name}</b><${Facts} of=${[
+        ["due", html`<${Time} at=${due} />`],
+        ["repeats", repeats],
+      ]} /></div>
     </li>`;
   /** @param {Fields} record */
   const ofPatch = ({ at, by, reason, patch, before }) => {
@@ -77,10 +84,12 @@ function Contents({ found, reload }) {
   return html`<p class="muted">${node ? `Runs on ${node}` : "Cannot run now"}, in shard ${shard}${replicas}.</p>
     <section id="state">
       <h3>State</h3>
-      ${state === null
-        ? html`<p class="muted">It has saved none.</p>`
-        : html`<pre tabindex="0" role="group" aria-label="State">${JSON.stringify(state, null, 2)}</pre>
-            <${Fold} id="patch" summary="Change the state"><${PatchForm} ...${{ actor, state, version, reload }} /><//>`}
+      ${
+        state === null
+          ? html`<p class="muted">It has saved none.</p>`
+          : html`<pre tabindex="0" role="group" aria-label="State">${JSON.stringify(state, null, 2)}</pre>
+            <${Fold} id="patch" summary="Change the state"><${PatchForm} ...${{ actor, state, version, reload }} /><//>`
+      }
     </section>
     <${Part} id="maps" title="Maps" items=${(found.maps ?? []).map(ofMap)} />
     <${Part} id="reminders" title="Reminders" items=${(found.reminders ?? []).map(ofReminder)} />
@@ -90,27 +99,35 @@ function Contents({ found, reload }) {
 /** @param {{actor: string}} props */
 export function Actor({ actor }) {
   const type = findType(useContext(SessionContext), typeOf(actor));
-  const { value, problem, reload } = useLoaded(`actor ${actor}`, (session) => read(session, pathOf(actor)), LOOK_EVERY_MS);
+  const { value, problem, reload } = useLoaded(
+    `actor ${actor}`,
+    (session) => read(session, pathOf(actor)),
+    LOOK_EVERY_MS,
+  );
   const isMissing = problem?.body.exists === false;
   const name = type ? type.name + actor.slice(typeOf(actor).length) : actor;
   return html`<div class="panel view" id="actor">
     <${Title}>${value?.actor ?? actor}<//>
     ${isMissing ? html`<p class="problem">There is no such actor.</p>` : html`<${Trouble} problem=${problem} />`}
     ${value && html`<${Contents} found=${value} reload=${reload} />`}
-    ${type?.workflows &&
-    (value || problem) &&
-    !isMissing &&
-    html`<section id="its-workflows">
+    ${
+      type?.workflows &&
+      (value || problem) &&
+      !isMissing &&
+      html`<section id="its-workflows">
       <h3>Workflows</h3>
       <${WorkflowList} name=${`of ${name}`} first=${workflowsOf(name)} empty="None." everyMs=${2 * LOOK_EVERY_MS} />
-    </section>`}
-    ${type &&
-    html`<${DeadLetters} actor=${name} />
+    </section>`
+    }
+    ${
+      type &&
+      html`<${DeadLetters} actor=${name} />
       <${Runs} actor=${name} />
       <section>
         <${Fold} id="call" summary=${isMissing ? "Call a method, which may create the actor" : "Call a method"}>
           <${CallForm} actor=${name} reload=${reload} />
         <//>
-      </section>`}
+      </section>`
+    }
   </div>`;
 }

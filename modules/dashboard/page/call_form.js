@@ -2,7 +2,15 @@
 import { code, Trouble, useActions } from "./controls.js";
 import { html, useContext, useRef, useState } from "./htm-preact.js";
 import { useLoaded } from "./loading.js";
-import { change, LONG_LIMIT_MS, pathOf, Problem, read, SessionContext, typeOf } from "./requests.js";
+import {
+  change,
+  LONG_LIMIT_MS,
+  pathOf,
+  Problem,
+  read,
+  SessionContext,
+  typeOf,
+} from "./requests.js";
 
 /**
  * @typedef {Record<string, any>} Schema
@@ -65,7 +73,8 @@ function paramsOf(fields, form) {
     const typed = String(form.get(`field ${name}`) ?? "");
     if (kind === "boolean") return `"${name}":${typed !== ""}`;
     if (typed === "") return [];
-    if (kind !== "json") return `"${name}":${JSON.stringify(kind === "integer" ? typed.trim() : typed)}`;
+    if (kind !== "json")
+      return `"${name}":${JSON.stringify(kind === "integer" ? typed.trim() : typed)}`;
     try {
       JSON.parse(typed);
     } catch {
@@ -79,9 +88,11 @@ function paramsOf(fields, form) {
 /** @param {{field: Field}} props */
 function Input({ field: { name, kind, hint, choices, fallback, secret } }) {
   const common = { name: `field ${name}`, autocomplete: "off", autocapitalize: "off" };
-  const placeholder = fallback === undefined || fallback === "" ? hint : `${hint}, by default ${fallback}`;
+  const placeholder =
+    fallback === undefined || fallback === "" ? hint : `${hint}, by default ${fallback}`;
   let input = html`<input ...${common} type=${secret ? "password" : "text"} placeholder=${placeholder} />`;
-  if (kind === "boolean") input = html`<input ...${common} type="checkbox" defaultChecked=${fallback === true} />`;
+  if (kind === "boolean")
+    input = html`<input ...${common} type="checkbox" defaultChecked=${fallback === true} />`;
   if (kind === "choice") {
     input = html`<select ...${common}>
       <option value="">${fallback ? `by default ${fallback}` : "the default"}</option>
@@ -115,7 +126,10 @@ export function CallForm({ actor, reload }) {
     const body = paramsOf(fields ?? [], form);
     if (open.current.call !== method + body) open.current = { call: method + body, key: newKey() };
     try {
-      const results = await change(session, `${pathOf(actor)}/${method}`, { body, key: open.current.key });
+      const results = await change(session, `${pathOf(actor)}/${method}`, {
+        body,
+        key: open.current.key,
+      });
       open.current.call = "";
       return html`${method} has answered ${code(JSON.stringify(results))}`;
     } catch (error) {

@@ -7,7 +7,8 @@ import { fullTime, timeOf } from "./words.js";
 /** @typedef {import("./htm-preact.js").View} View */
 
 /** The heading at which a view begins. @param {{children: View}} props */
-export const Title = ({ children }) => html`<h2 class="title" tabindex="-1" data-start>${children}</h2>`;
+export const Title = ({ children }) =>
+  html`<h2 class="title" tabindex="-1" data-start>${children}</h2>`;
 
 /** @param {{actor: string}} props */
 export const ActorLink = ({ actor }) => html`<a href=${addressOfActor(actor)}>${actor}</a>`;
@@ -60,7 +61,8 @@ export function Trouble({ problem }) {
  * @param {{pages: import("./loading.js").Pages<T>, item: (item: T) => View, empty: string}} props
  */
 export function List({ pages: { value, problem, more }, item, empty }) {
-  if (!value) return problem ? html`<${Trouble} problem=${problem} />` : html`<p class="muted">Loading …</p>`;
+  if (!value)
+    return problem ? html`<${Trouble} problem=${problem} />` : html`<p class="muted">Loading …</p>`;
   const { items, errors = [], next, pages } = value;
   const isEmpty = items.length === 0 && !next && errors.length === 0 && !problem;
   return html`<${Trouble} problem=${problem} />
@@ -69,10 +71,12 @@ export function List({ pages: { value, problem, more }, item, empty }) {
     <ul class="entries">
       ${items.map(item)}
     </ul>
-    ${(next || pages > 1) &&
-    html`<button type="button" aria-disabled=${String(!next)} onClick=${() => next && more()}>
+    ${
+      (next || pages > 1) &&
+      html`<button type="button" aria-disabled=${String(!next)} onClick=${() => next && more()}>
       ${next ? "Show more" : "That is all"}
-    </button>`}`;
+    </button>`
+    }`;
 }
 
 /**

@@ -176,7 +176,6 @@ function Node({ node, calls, coordinates, children }) {
     <p class="muted">${node.address}${node.zone && `, zone ${node.zone}`}</p>
     ${children}
     <dl>${figures.map(figure)}</dl>
-    ${node.notice && html`<p class="notice">${node.notice}</p>`}
   </article>`;
 }
 

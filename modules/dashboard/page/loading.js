@@ -34,7 +34,9 @@ function keep(key, value) {
 export function useLoaded(key, load, everyMs = Infinity) {
   const session = useContext(SessionContext);
   const [round, setRound] = useState(0);
-  const [last, setLast] = useState(/** @type {{key?: string, value?: T, problem?: Problem}} */ ({}));
+  const [last, setLast] = useState(
+    /** @type {{key?: string, value?: T, problem?: Problem}} */ ({}),
+  );
   const shown = useRef(/** @type {T | undefined} */ (undefined));
   shown.current = last.key === key ? last.value : answers.get(key);
   useEffect(() => {
@@ -42,7 +44,8 @@ export function useLoaded(key, load, everyMs = Infinity) {
     let timer = 0;
     /** @param {number} ms */
     const lookAfter = (ms) => {
-      if (ms < Infinity) timer = window.setTimeout(() => (document.hidden ? lookAfter(500) : look()), ms);
+      if (ms < Infinity)
+        timer = window.setTimeout(() => (document.hidden ? lookAfter(500) : look()), ms);
     };
     const look = async () => {
       const began = performance.now();
@@ -97,7 +100,11 @@ export function usePages(key, first, everyMs) {
       const all = { errors: [], ...(await first(session)), pages: 1 };
       for (; all.next && all.pages < wanted.current; ++all.pages) {
         const { items, errors = [], next } = await all.next();
-        Object.assign(all, { items: [...all.items, ...items], errors: [...all.errors, ...errors], next });
+        Object.assign(all, {
+          items: [...all.items, ...items],
+          errors: [...all.errors, ...errors],
+          next,
+        });
       }
       return all;
     },

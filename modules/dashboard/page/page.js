@@ -79,11 +79,16 @@ function Header({ cluster, address, types }) {
 function Body({ cluster, hash, token, setToken }) {
   const { report, lost, base = "" } = cluster;
   const address = readAddress(hash);
-  const hosted = JSON.stringify(report?.status.nodes.map((/** @type {Cluster} */ node) => node.boot));
+  const hosted = JSON.stringify(
+    report?.status.nodes.map((/** @type {Cluster} */ node) => node.boot),
+  );
   const asked = useLoaded("types", (session) => read(session, "/cluster/types", {}, LONG_LIMIT_MS));
   useEffect(asked.reload, [hosted]); // Another process may host other types.
   const types = asked.value?.types;
-  const session = useMemo(() => ({ base, token, setToken, types: types ?? [] }), [base, token, JSON.stringify(types)]);
+  const session = useMemo(
+    () => ({ base, token, setToken, types: types ?? [] }),
+    [base, token, JSON.stringify(types)],
+  );
   // Reports come twice a second, and only the overview depends on them.
   const view = useMemo(() => {
     const component = VIEWS.get(address.view);

@@ -17,14 +17,18 @@ function differences(before, after, path = []) {
     return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ path, before, after }];
   const [old, edited] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
   const names = new Set([...old.keys(), ...edited.keys()]);
-  return [...names].flatMap((name) => differences(old.get(name), edited.get(name), [...path, name]));
+  return [...names].flatMap((name) =>
+    differences(old.get(name), edited.get(name), [...path, name]),
+  );
 }
 
 /** @param {Difference[]} all */
 function patchOf(all) {
   const patch = Object.create(null); // A key of a map may be "__proto__".
   for (const { path, after } of all) {
-    const parent = path.slice(0, -1).reduce((object, name) => (object[name] ??= Object.create(null)), patch);
+    const parent = path
+      .slice(0, -1)
+      .reduce((object, name) => (object[name] ??= Object.create(null)), patch);
     parent[path[path.length - 1]] = after ?? null;
   }
   return patch;
@@ -36,22 +40,33 @@ function readEdit(before, text) {
   try {
     after = JSON.parse(text);
   } catch (error) {
-    return { all: [], mistake: `This is not JSON: ${error instanceof Error ? error.message : error}` };
+    return {
+      all: [],
+      mistake: `This is not JSON: ${error instanceof Error ? error.message : error}`,
+    };
   }
   if (!isObject(after)) return { all: [], mistake: "A state is an object." };
   const all = differences(before, after);
   // A patch replaces a list as a whole.
   const hidden = all.find((one) => JSON.stringify(one.after ?? null).includes(HIDDEN));
-  if (hidden) return { all, mistake: `This would overwrite the secrets in ${hidden.path.join(".")}.` };
-  const rounded = all.find((one) => Number.isInteger(one.after) && Math.abs(Number(one.after)) >= 2 ** 53);
-  return { all, mistake: rounded && `Put the number for ${rounded.path.join(".")} in quotes, or it is rounded.` };
+  if (hidden)
+    return { all, mistake: `This would overwrite the secrets in ${hidden.path.join(".")}.` };
+  const rounded = all.find(
+    (one) => Number.isInteger(one.after) && Math.abs(Number(one.after)) >= 2 ** 53,
+  );
+  return {
+    all,
+    mistake: rounded && `Put the number for ${rounded.path.join(".")} in quotes, or it is rounded.`,
+  };
 }
 
 /** @param {{actor: string, state: unknown, version: string, reload: () => void}} props */
 export function PatchForm({ actor, state, version, reload }) {
   const session = useContext(SessionContext);
   // From the first keystroke on, the form stays with the version that the user has seen.
-  const [edit, setEdit] = useState(/** @type {{state: unknown, version: string, text: string} | null} */ (null));
+  const [edit, setEdit] = useState(
+    /** @type {{state: unknown, version: string, text: string} | null} */ (null),
+  );
   const [reason, setReason] = useState("");
   const { run, outcome } = useActions(reload);
   const seen = edit ?? { state, version, text: JSON.stringify(state, null, 2) };
@@ -62,7 +77,10 @@ export function PatchForm({ actor, state, version, reload }) {
     const body = JSON.stringify({ version: seen.version, reason, patch: patchOf(all) });
     await change(session, pathOf(actor), { method: "PATCH", body }).catch((error) => {
       if (Problem.of(error).status !== 409) throw error;
-      throw new Problem("The actor has changed since you began, so nothing was applied. Begin again.", 409);
+      throw new Problem(
+        "The actor has changed since you began, so nothing was applied. Begin again.",
+        409,
+      );
     });
     setEdit(null);
     setReason("");
@@ -73,7 +91,8 @@ export function PatchForm({ actor, state, version, reload }) {
     event.preventDefault();
     if (isReady) run(send);
   };
-  const shown = (/** @type {unknown} */ value) => (value === undefined ? "nothing" : code(JSON.stringify(value)));
+  const shown = (/** @type {unknown} */ value) =>
+    value === undefined ? "nothing" : code(JSON.stringify(value));
   /** @param {Difference} difference */
   const item = ({ path, before, after }) =>
     html`<li class="pair">

@@ -58,7 +58,8 @@ function useRepairs(subject, actor) {
       const report = await change(session, `${pathOf(subject, which)}/${action}`);
       const left = report.skipped > 0 ? ` This does not apply to ${count(report.skipped)}.` : "";
       const noun = subject === "runs" ? "run" : "dead letter";
-      const again = action === "retry" && report.count > 0 ? " What fails again shows up here again." : "";
+      const again =
+        action === "retry" && report.count > 0 ? " What fails again shows up here again." : "";
       return `${DONE[action]} ${plural(report.count, noun)}.${left}${again}`;
     };
     return html`<button type="button" onClick=${() => actions.run(work, question)}>${words}</button>`;
@@ -68,7 +69,9 @@ function useRepairs(subject, actor) {
 
 /** @param {{subject: Subject, id: string}} props */
 function LoadedParams({ subject, id }) {
-  const { value, problem } = useLoaded(`params ${id}`, (session) => read(session, pathOf(subject, id)));
+  const { value, problem } = useLoaded(`params ${id}`, (session) =>
+    read(session, pathOf(subject, id)),
+  );
   const params = value && entriesIn(value)[0]?.params;
   return html`<${Trouble} problem=${problem} />${value && (params ? code(JSON.stringify(params)) : "None are known.")}`;
 }
@@ -88,7 +91,11 @@ function Row({ subject, entry, facts, children }) {
   const all = [
     ["actor", html`<${ActorLink} actor=${entry.actor} />`],
     ...facts,
-    ["has done", entry.effects.length > 0 && entry.effects.map((/** @type {string} */ one) => html`<p>${one}</p>`)],
+    [
+      "has done",
+      entry.effects.length > 0 &&
+        entry.effects.map((/** @type {string} */ one) => html`<p>${one}</p>`),
+    ],
   ];
   return html`<li>
     <div>
@@ -111,7 +118,11 @@ export function DeadLetters({ actor }) {
       ["failed at", html`<${Time} at=${entry.failed_at} />`],
       ["caller", entry.caller],
       ["error", entry.error],
-      ["what to do", !mayRetry && "A retry could do its work twice. Finish or undo it by hand, and then discard it."],
+      [
+        "what to do",
+        !mayRetry &&
+          "A retry could do its work twice. Finish or undo it by hand, and then discard it.",
+      ],
     ];
     const question = `Discard it? troupe will never do this work, so do that only if it is done or not needed:\n\n${entry.what}`;
     return html`<${Row} key=${entry.id} subject="dead-letters" ...${{ entry, facts }}>
@@ -163,9 +174,11 @@ export function Repairs() {
     <${Title}>Repairs<//>
     <${Runs} />
     <${DeadLetters} />
-    ${types.some((type) => type.workflows) && [
-      workflows("stuck", "Stuck workflows"),
-      workflows("failing", "Workflows with a step that keeps failing"),
-    ]}
+    ${
+      types.some((type) => type.workflows) && [
+        workflows("stuck", "Stuck workflows"),
+        workflows("failing", "Workflows with a step that keeps failing"),
+      ]
+    }
   </div>`;
 }

@@ -53,7 +53,9 @@ async function send(url, request, limitMs) {
   } catch (error) {
     if (answer && !answer.ok) throw new Problem(`The answer is ${answer.status}.`, answer.status);
     const isLate = error instanceof DOMException && error.name === "TimeoutError";
-    throw new Problem(isLate ? `No answer within ${limitMs / 1000} s.` : "The node cannot be reached.");
+    throw new Problem(
+      isLate ? `No answer within ${limitMs / 1000} s.` : "The node cannot be reached.",
+    );
   }
   if (answer.ok) return body;
   throw new Problem(body.detail ?? body.errors?.[0] ?? body.title, answer.status, body);

@@ -3,7 +3,15 @@ import { addressOf, addressOfActor } from "./address.js";
 import { ActorLink, List, Title } from "./controls.js";
 import { html, useContext, useEffect, useState } from "./htm-preact.js";
 import { usePages } from "./loading.js";
-import { findType, LONG_LIMIT_MS, pathOf, Problem, read, SessionContext, typeOf } from "./requests.js";
+import {
+  findType,
+  LONG_LIMIT_MS,
+  pathOf,
+  Problem,
+  read,
+  SessionContext,
+  typeOf,
+} from "./requests.js";
 import { WorkflowList, workflowsIn } from "./workflows.js";
 
 const ACTORS_OF_PAGE = 25; // Of each type.
@@ -33,7 +41,11 @@ const inLowerCase = (condition) =>
 export function readWish(session, typed) {
   const [, name, condition = ""] = typed.trim().match(/^(.*?)(?:(?:^|\s+)where\s+(.*))?$/is) ?? [];
   const type = findType(session, typeOf(name));
-  return { type, text: type ? name.slice(typeOf(name).length + 1) : name, where: inLowerCase(condition) };
+  return {
+    type,
+    text: type ? name.slice(typeOf(name).length + 1) : name,
+    where: inLowerCase(condition),
+  };
 }
 
 /** @param {Session} session @param {Wish} wish @returns {Query[]} */
@@ -58,13 +70,22 @@ function queriesOf({ types }, { type, text, where }) {
 async function findActors(session, queries) {
   const answers = await Promise.allSettled(
     queries.map(({ type, ...query }) =>
-      read(session, `/actors/${encodeURIComponent(type)}`, { ...query, limit: ACTORS_OF_PAGE }, LONG_LIMIT_MS),
+      read(
+        session,
+        `/actors/${encodeURIComponent(type)}`,
+        { ...query, limit: ACTORS_OF_PAGE },
+        LONG_LIMIT_MS,
+      ),
     ),
   );
-  const problems = answers.flatMap((one) => (one.status === "rejected" ? [Problem.of(one.reason)] : []));
+  const problems = answers.flatMap((one) =>
+    one.status === "rejected" ? [Problem.of(one.reason)] : [],
+  );
   if (problems.length > 0 && problems.length === answers.length) throw problems[0];
   const pages = answers.map((one) => (one.status === "fulfilled" ? one.value : { actors: [] }));
-  const rest = queries.flatMap((query, i) => (pages[i].next ? [{ ...query, after: pages[i].next }] : []));
+  const rest = queries.flatMap((query, i) =>
+    pages[i].next ? [{ ...query, after: pages[i].next }] : [],
+  );
   return {
     items: pages.flatMap(({ actors }) => actors).map(({ actor }) => actor),
     errors: problems.filter(({ status }) => status !== 422).map(({ message }) => message),
@@ -83,7 +104,9 @@ function Actors({ text, wish }) {
   });
   /** @param {string} actor */
   const item = (actor) => html`<li key=${actor}><${ActorLink} actor=${actor} /></li>`;
-  const empty = isName ? `There is no actor ${text}, and no key begins like that.` : "No actor fits.";
+  const empty = isName
+    ? `There is no actor ${text}, and no key begins like that.`
+    : "No actor fits.";
   return html`<section id="matches">
     <h3>Actors</h3>
     <${List} ...${{ pages, item, empty }} />
@@ -99,11 +122,13 @@ export function Search({ q = "" }) {
   return html`<div class="panel view">
     <${Title}>Search for ${text}<//>
     <${Actors} text=${text} wish=${wish} />
-    ${mayBeId &&
-    html`<section id="by-id">
+    ${
+      mayBeId &&
+      html`<section id="by-id">
       <h3>Workflows with this id</h3>
       <${WorkflowList} name=${`id ${text}`} first=${workflowsIn({ id: text })} empty="None." />
-    </section>`}
+    </section>`
+    }
   </div>`;
 }
 

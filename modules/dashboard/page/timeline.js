@@ -1,10 +1,27 @@
 // The view of one workflow: its arguments and its result, and its steps and signals as a timeline.
 import { addressOf } from "./address.js";
-import { ActorLink, code, Facts, Time, Title, Trouble, useActions, WorkflowLink } from "./controls.js";
+import {
+  ActorLink,
+  code,
+  Facts,
+  Time,
+  Title,
+  Trouble,
+  useActions,
+  WorkflowLink,
+} from "./controls.js";
 import { html, useContext, useState } from "./htm-preact.js";
 import { useLoaded } from "./loading.js";
 import { pathOf, read, SessionContext } from "./requests.js";
-import { count, duration, fullTime, milliseconds, plural, timeOf, withLocalTimes } from "./words.js";
+import {
+  count,
+  duration,
+  fullTime,
+  milliseconds,
+  plural,
+  timeOf,
+  withLocalTimes,
+} from "./words.js";
 import { callFor, hasEnded, RetryButton, State } from "./workflows.js";
 
 const STEPS_OF_PAGE = 100;
@@ -32,7 +49,7 @@ const unlessEmpty = (json) => (json === "{}" ? "" : json);
 
 /** @param {Fields} step @returns {[string, string]} Its outcome in words, and its grade. */
 function outcomeOf({ kind, outcome, failedAttempts }) {
-  if (kind === "note") return ["noted", "dropped"]; // "Done" would say that the compensation has run.
+  if (kind === "note") return ["only noted", "noted"]; // If it runs, that is another step.
   if (outcome === "failed" || outcome === "refused") return [outcome, "bad"];
   if (outcome === "open" && failedAttempts > 0) return ["is retried", "warning"];
   return [OUTCOMES[outcome] ?? outcome, outcome];
@@ -58,8 +75,15 @@ function entryOfStep(step, end) {
       ["attempts", failedAttempts > 0 && `${count(failedAttempts)} failed`],
       // The error of an earlier attempt would make a step that has an answer look failed.
       ["error", (isOpen || step.outcome === "failed") && step.error],
-      [failedAttempts > 0 ? "next attempt" : "until", isOpen && step.due && html`<${Time} at=${step.due} />`],
-      ["workflow", workflow && html`<${WorkflowLink} actor=${actor} id=${workflow}>${workflow} of ${actor}<//>`],
+      [
+        failedAttempts > 0 ? "next attempt" : "until",
+        isOpen && step.due && html`<${Time} at=${step.due} />`,
+      ],
+      [
+        "workflow",
+        workflow &&
+          html`<${WorkflowLink} actor=${actor} id=${workflow}>${workflow} of ${actor}<//>`,
+      ],
     ],
   };
 }
@@ -67,9 +91,16 @@ function entryOfStep(step, end) {
 /** @param {Fields} signal @returns {Entry} */
 function entryOfSignal({ name, arrived, read: wasRead, value }) {
   const times = { began: timeOf(arrived), ended: timeOf(arrived) };
-  if (!name) return { ...times, name: "cancellation", outcome: "arrived", grade: "warning", facts: [] };
+  if (!name)
+    return { ...times, name: "cancellation", outcome: "arrived", grade: "warning", facts: [] };
   const [outcome, grade] = wasRead ? ["read", "done"] : ["not read", "warning"];
-  return { ...times, name: `signal ${name} arrives`, outcome, grade, facts: [["arguments", code(value)]] };
+  return {
+    ...times,
+    name: `signal ${name} arrives`,
+    outcome,
+    grade,
+    facts: [["arguments", code(value)]],
+  };
 }
 
 /**
@@ -83,7 +114,9 @@ function entriesOf({ workflow, steps, signals }) {
   const to = last && last.number + 1 < workflow.steps ? timeOf(last.began) : Infinity;
   const arrived = signals.map(entryOfSignal).filter(({ began }) => began >= from && began <= to);
   // A signal comes before the steps that it has caused in the same millisecond.
-  return [...arrived, ...steps.map((step) => entryOfStep(step, end))].sort((a, b) => a.began - b.began);
+  return [...arrived, ...steps.map((step) => entryOfStep(step, end))].sort(
+    (a, b) => a.began - b.began,
+  );
 }
 
 /** @param {{entries: Entry[]}} props */
@@ -142,9 +175,14 @@ async function describe(session, { actor, id, from }) {
 export function Timeline({ actor = "", id = "" }) {
   const [from, setFrom] = useState(/** @type {number | null} */ (null));
   const key = JSON.stringify(["workflow", actor, id]);
-  const { value, problem, reload } = useLoaded(key, (session) => describe(session, { actor, id, from }), LOOK_EVERY_MS);
+  const { value, problem, reload } = useLoaded(
+    key,
+    (session) => describe(session, { actor, id, from }),
+    LOOK_EVERY_MS,
+  );
   const title = html`<${Title}>Workflow ${id} of <${ActorLink} actor=${actor} /><//>`;
-  if (!value) return html`<div class="panel view" id="workflow">${title}<${Trouble} problem=${problem} /></div>`;
+  if (!value)
+    return html`<div class="panel view" id="workflow">${title}<${Trouble} problem=${problem} /></div>`;
 
   const workflow = { ...value.workflow, actor };
   const entries = entriesOf(value);
@@ -169,20 +207,30 @@ export function Timeline({ actor = "", id = "" }) {
     [hasEnded(workflow) ? "reason" : "now", withLocalTimes(workflow.detail)],
     ["started", html`<${Time} at=${workflow.started} />`],
     ["ended", workflow.ended && html`<${Time} at=${workflow.ended} />`],
-    ["continued", workflow.generation > 0 && `${plural(workflow.generation, "time")}; these are its latest steps`],
+    [
+      "continued",
+      workflow.generation > 0 &&
+        `${plural(workflow.generation, "time")}; these are its latest steps`,
+    ],
     ["wakes", workflow.onlySignals && "only by a signal"],
-    ["not undone", workflow.failedCompensations > 0 && html`Each failed compensation has become a dead letter. Those that still wait are under ${repairs}.`],
+    [
+      "not undone",
+      workflow.failedCompensations > 0 &&
+        html`Each failed compensation has become a dead letter. Those that still wait are under ${repairs}.`,
+    ],
   ];
   return html`<div class="panel view" id="workflow">
     ${title}<${Trouble} problem=${problem} />
     <p><${State} workflow=${workflow} /></p>
     <${Facts} of=${facts} />
     <${Buttons} ...${{ workflow, reload }} />
-    ${workflow.steps > STEPS_OF_PAGE &&
-    html`<div class="row">
+    ${
+      workflow.steps > STEPS_OF_PAGE &&
+      html`<div class="row">
       ${turn(start, "earlier step", Math.max(0, start - STEPS_OF_PAGE))}
       ${turn(later, "later step", later > STEPS_OF_PAGE ? start + STEPS_OF_PAGE : null)}
-    </div>`}
+    </div>`
+    }
     ${entries.length > 0 && html`<${Steps} entries=${entries} />`}
     ${entries.length === 0 && !value.arguments && html`<p class="muted">Its history is not kept.</p>`}
   </div>`;

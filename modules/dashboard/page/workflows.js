@@ -32,7 +32,9 @@ export const workflowsIn = (filter) => async (session, after) => {
 export const workflowsOf = (actor) => async (session, after) => {
   const query = { after, limit: WORKFLOWS_OF_PAGE + 1 };
   const { workflows } = await read(session, `${pathOf(actor)}/listWorkflows`, query);
-  const items = workflows.slice(0, WORKFLOWS_OF_PAGE).map((/** @type {Workflow} */ one) => ({ ...one, actor }));
+  const items = workflows
+    .slice(0, WORKFLOWS_OF_PAGE)
+    .map((/** @type {Workflow} */ one) => ({ ...one, actor }));
   const hasMore = workflows.length > WORKFLOWS_OF_PAGE;
   return { items, next: hasMore ? () => workflowsOf(actor)(session, items.at(-1).id) : null };
 };
@@ -101,7 +103,10 @@ export function Workflows({ status = "", q = "" }) {
   /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
   const submit = (event) => {
     event.preventDefault();
-    location.hash = addressOf("workflows", { status, q: String(new FormData(event.currentTarget).get("q")) });
+    location.hash = addressOf("workflows", {
+      status,
+      q: String(new FormData(event.currentTarget).get("q")),
+    });
   };
   return html`<div class="panel view" id="workflows">
     <${Title}>Workflows<//>

@@ -8,7 +8,11 @@ const { CHROMIUM, SCREENSHOTS } = process.env;
 
 export const SLOWDOWN = Number(process.env.SLOWDOWN ?? 1);
 export const PATIENCE_MS = 30_000 * SLOWDOWN;
-export const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, deviceScaleFactor: 2 };
+export const PHONE = {
+  viewport: { width: 390, height: 844 },
+  isMobile: true,
+  deviceScaleFactor: 2,
+};
 
 export async function launch(t) {
   const browser = await chromium.launch({

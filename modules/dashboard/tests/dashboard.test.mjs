@@ -93,7 +93,11 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     await page.keyboard.press("Enter");
     await page.keyboard.type("Greeter/ann/1");
     await page.keyboard.press("Enter");
-    await shows(page, "#actor", /Greeter\/ann\/1\s*Runs on n\d, in shard \d+, with followers.*"times": 1/s);
+    await shows(
+      page,
+      "#actor",
+      /Greeter\/ann\/1\s*Runs on n\d, in shard \d+, with followers.*"times": 1/s,
+    );
     await greet(cluster.urls[2], "ann/1");
     await shows(page, "#state", '"times": 2'); // The page updates the state by itself.
 

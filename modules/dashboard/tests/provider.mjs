@@ -41,6 +41,7 @@ export class Provider {
       return this.delivers && response.end();
     }
     const key = request.headers["idempotency-key"];
+    if (this.#answers.has(key)) response.setHeader("Idempotent-Replayed", "true");
     const [status, answer] = this.#answers.get(key) ?? this.#perform(request.url, JSON.parse(body));
     if (status < 500) this.#answers.set(key, [status, answer]);
     response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(answer));

@@ -433,7 +433,8 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
 void FindMissingReplicas(const StatusReport& report, std::vector<Finding>& out) {
   const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
   const uint64_t repaired = report.under_replicated - report.awaiting;
-  if (repaired > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
+  // Without a majority, no new replica can be added.
+  if (repaired > 0 && !report.stands_still && std::ranges::none_of(report.nodes, knows_cause)) {
     out.push_back(
         {Grade::kWarning, absl::StrCat(Count(repaired, "shard"), repaired == 1 ? " has" : " have",
                                        " too few replicas; new ones are being made")});

@@ -149,6 +149,14 @@ TEST(Summary, CountsTheShardsThatStillServeWritesWithoutAMajority) {
               testing::StartsWith("No write is served in 3 of the 4 shards. b and c do not"));
 }
 
+TEST(Summary, NoOtherFindingUnderstatesTheLossOfTheMajority) {
+  auto map = Cluster();
+  map.shards[0].isr = {1, 2};
+  auto answers = OnlyAAnswers("down");
+  answers[0].stalled = {{3, absl::Seconds(5)}};
+  EXPECT_EQ(FindingsOf(MakeStatusReport(map, answers)).size(), 1u);
+}
+
 TEST(Summary, SaysThatNoWriteIsServedIfAllNodesAnswerHereButNotEachOther) {
   auto answers = Answers();
   answers[0].is_stranded = true;
@@ -253,6 +261,7 @@ TEST(StatusReport, NodeWithoutAllReplicasIsNotHealthy) {
   EXPECT_EQ(report.nodes[2].learners, 1u);
   EXPECT_THAT(report.isr_sizes, ElementsAre(Pair(2, 1), Pair(3, 3)));
   EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("1 with too few replicas"));
+  EXPECT_THAT(Summary(report), HasSubstr("1 shard has too few replicas"));
 }
 
 TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoReplicas) {
