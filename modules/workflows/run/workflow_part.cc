@@ -14,6 +14,7 @@
 #include "troupe/workflows/run/compensate.h"
 #include "troupe/workflows/run/dead_compensation.h"
 #include "troupe/workflows/run/marker_board.h"
+#include "troupe/workflows/run/shown_values.h"
 #include "troupe/workflows/run/start_again.h"
 
 namespace troupe::workflows {
@@ -135,7 +136,8 @@ void WorkflowPart::RetryNow(const std::string& id, Record& record) {
 void WorkflowPart::LeaveRemains(const std::string& id, const Record& record,
                                 const std::string& why) {
   const Remains remains = RemainsOf(histories, id, record);
-  for (const Owed& owed : remains.owed) KeepDeadLetter(id, record, owed, why);
+  std::optional<ShownValues> values;
+  for (const Owed& owed : remains.owed) KeepDeadLetter(id, record, owed, why, values);
   for (const uint32_t effect : remains.open_effects)
     NoteFailing(id, effect, histories.ReadStep(id, effect), absl::InfinitePast());
 
@@ -360,9 +362,23 @@ void WorkflowPart::Tell(const ActorId& target, uint64_t interface_id, uint16_t m
 
 void WorkflowPart::KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
                                   std::string error) {
-  const auto dead = DeadLetterOf({histories, id, record, actor.Name(), OriginOfTurns()}, owed,
-                                 std::move(error), Now());
-  if (dead) actor.kept.TellPart(actor.id(), kKeepDeadMethod, PackBytes(dead->Encode()));
+  std::optional<ShownValues> values;
+  KeepDeadLetter(id, record, owed, std::move(error), values);
+}
+
+// The dead letter of a request quotes it, and so must know the secrets of the history (W17). Those
+// of one workflow share `values`, because it reads the whole history.
+void WorkflowPart::KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
+                                  std::string error, std::optional<ShownValues>& values) {
+  auto dead = DeadLetterOf({histories, id, record, actor.Name(), OriginOfTurns()}, owed,
+                           std::move(error), Now());
+  if (!dead) return;
+  if (owed.undo.kind == Undo::Kind::kRequest) {
+    if (!values) values.emplace(*this, id, record);
+    dead->what = values->Prose(dead->what, kFailureTextBytesMax);
+    dead->error = values->Prose(dead->error, kFailureTextBytesMax);
+  }
+  actor.kept.TellPart(actor.id(), kKeepDeadMethod, PackBytes(dead->Encode()));
 }
 
 // The name of an offload may differ for each workflow, so it cannot be the label of a metric.

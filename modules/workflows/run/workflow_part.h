@@ -20,6 +20,8 @@ namespace troupe::workflows {
 // Returns the note of `call` and the caller's id, if a workflow has made the call.
 std::optional<std::pair<CallNote, std::string>> NoteOf(const InboundCall& call);
 
+class ShownValues;
+
 class WorkflowPart final : public DeepPart, private Execution::Owner, private Effects::Owner {
  public:
   WorkflowPart(ActorAccess& access, absl::Duration kept);
@@ -86,6 +88,8 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   kj::Promise<void> StepsAreSafe() override { return actor.kept.EarlierSafe(); }
   void OnAttemptEnd(const std::string& id) override;
 
+  void KeepDeadLetter(const std::string& id, const Record& record, const Owed& owed,
+                      std::string error, std::optional<ShownValues>& values);
   int64_t TimeToForget(const Record& record, absl::Time end) const;
   void Forget(const std::string& id, Record record, absl::Time now);
   bool MayRepeat(const Record& record, const Repeats& steps) const;

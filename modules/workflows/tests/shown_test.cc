@@ -108,6 +108,21 @@ TEST_F(WorkflowShownTest, ASecretShowsInNoStepWhereverItHasGone) {
     EXPECT_THAT(all, Not(HasSubstr(secret)));
 }
 
+TEST_F(WorkflowShownTest, NorDoesItShowInTheDeadLetterOfARequest) {
+  script_ = [](Flow& flow, Agency::Ref partner) -> Task<void> {
+    const std::string pass = co_await partner.SignIn("hunter 2");
+    flow.OnFailure(flow.Later(Request("refund/" + pass)));
+    throw Error("no");
+  };
+  statuses_["refund/issued-17"] = 403;
+  Begin();
+  Book();
+  harness_.Advance(absl::Seconds(20));
+  const RepairReport dead = DeadLetters();
+  ASSERT_EQ(dead.entries.size(), 1u);
+  EXPECT_THAT(dead.entries[0].what, ::testing::EndsWith("POST /refund/<secret> refund/<secret>"));
+}
+
 TEST_F(WorkflowShownTest, OneWhoseRequestKeepsFailingIsListedAndCanBeTriedNow) {
   script_ = [](Flow& flow, Agency::Ref) -> Task<void> {
     const WebRequest charge = Request("charge");
