@@ -1,6 +1,6 @@
 // The view of one actor: all that it has, and the forms to call it and to mend its state.
 import { CallForm } from "./call_form.js";
-import { code, Facts, List, Time, Title, Trouble } from "./controls.js";
+import { code, Facts, Fold, List, Time, Title, Trouble } from "./controls.js";
 import { html, useContext, useState } from "./htm-preact.js";
 import { useLoaded, usePages } from "./loading.js";
 import { PatchForm } from "./patch_form.js";
@@ -17,31 +17,36 @@ const ENTRIES_OF_PAGE = 50;
  * @typedef {Record<string, any>} Fields Those of the answer to GET /actors/TYPE/KEY.
  */
 
-/** @param {{actor: string, name: string}} props */
-function MapEntries({ actor, name }) {
+/** @param {{actor: string, name: string, from: string}} props */
+function MapEntries({ actor, name, from }) {
   /** @type {(session: import("./requests.js").Session, after?: string) => Promise<import("./loading.js").Page<Fields>>} */
   const load = async (session, after) => {
-    const { entries, next } = await read(session, pathOf(actor), {
-      map: name,
-      after,
-      limit: ENTRIES_OF_PAGE,
-    });
+    const query = { map: name, ...(after ? { after } : { from }), limit: ENTRIES_OF_PAGE };
+    const { entries, next } = await read(session, pathOf(actor), query);
     return { items: entries, next: next && (() => load(session, next)) };
   };
-  const pages = usePages(JSON.stringify(["map", actor, name]), load, 5 * LOOK_EVERY_MS);
+  const pages = usePages(JSON.stringify(["map", actor, name, from]), load, 5 * LOOK_EVERY_MS);
   /** @param {Fields} entry */
   const item = ({ key, value }) =>
-    html`<li class="pair"><b>${typeof key === "string" ? key : JSON.stringify(key)}</b>${code(JSON.stringify(value))}</li>`;
-  return html`<${List} ...${{ pages, item }} empty="It is empty." />`;
+    html`<li class="pair">
+      <b>${typeof key === "string" ? key : JSON.stringify(key)}</b>${code(JSON.stringify(value))}
+    </li>`;
+  return html`<${List} ...${{ pages, item }} empty="There is no such entry." />`;
 }
 
-/** Makes its content only while it is open. @param {{summary: View, id?: string, children: View}} props */
-function Fold({ summary, id, children }) {
-  const [open, setOpen] = useState(false);
-  return html`<details id=${id} onToggle=${(/** @type {{target: HTMLDetailsElement}} */ event) => setOpen(event.target.open)}>
-    <summary>${summary}</summary>
-    ${open && children}
-  </details>`;
+/** @param {{actor: string, name: string}} props */
+function StoredMap({ actor, name }) {
+  const [from, setFrom] = useState("");
+  /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
+  const submit = (event) => {
+    event.preventDefault();
+    setFrom(String(new FormData(event.currentTarget).get("from")));
+  };
+  return html`<form class="row" onSubmit=${submit}>
+      <input name="from" aria-label="First key" placeholder="First key" autocapitalize="off" />
+      <button>Begin there</button>
+    </form>
+    <${MapEntries} key=${from} ...${{ actor, name, from }} />`;
 }
 
 /** Shows nothing without items. @param {{id: string, title: string, items: View[]}} props */
@@ -61,7 +66,7 @@ function Contents({ found, reload }) {
   /** @param {Fields} map */
   const ofMap = ({ name, size }) =>
     html`<li key=${name}>
-      <${Fold} summary=${`${name}: ${plural(size, "entry", "entries")}`}><${MapEntries} ...${{ actor, name }} /><//>
+      <${Fold} summary=${`${name}: ${plural(size, "entry", "entries")}`}><${StoredMap} ...${{ actor, name }} /><//>
     </li>`;
   /** @param {Fields} reminder */
   const ofReminder = ({ name, due, repeats }) =>

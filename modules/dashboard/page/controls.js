@@ -32,6 +32,19 @@ export function Facts({ of }) {
 /** @param {string | undefined} text */
 export const code = (text) => text && html`<code>${text}</code>`;
 
+/**
+ * Makes its content only while it is open.
+ * @param {{summary: View, id?: string, children: View}} props
+ */
+export function Fold({ summary, id, children }) {
+  const [open, setOpen] = useState(false);
+  const toggle = (/** @type {{target: HTMLDetailsElement}} */ event) => setOpen(event.target.open);
+  return html`<details id=${id} onToggle=${toggle}>
+    <summary>${summary}</summary>
+    ${open && children}
+  </details>`;
+}
+
 function TokenForm() {
   const { setToken } = useContext(SessionContext);
   /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */

@@ -68,13 +68,14 @@ export function PatchForm({ actor, state, version, reload }) {
     /** @type {{state: unknown, version: string, text: string} | null} */ (null),
   );
   const [reason, setReason] = useState("");
+  const [by, setBy] = useState("");
   const { run, outcome } = useActions(reload);
   const seen = edit ?? { state, version, text: JSON.stringify(state, null, 2) };
   const { all, mistake } = readEdit(seen.state, seen.text);
   const isReady = all.length > 0 && !mistake;
 
   const send = async () => {
-    const body = JSON.stringify({ version: seen.version, reason, patch: patchOf(all) });
+    const body = JSON.stringify({ version: seen.version, reason, by, patch: patchOf(all) });
     await change(session, pathOf(actor), { method: "PATCH", body }).catch((error) => {
       if (Problem.of(error).status !== 409) throw error;
       throw new Problem(
@@ -123,6 +124,14 @@ export function PatchForm({ actor, state, version, reload }) {
           placeholder="Stays in the actor's record, such as a ticket"
           value=${reason}
           onInput=${(/** @type {{target: HTMLInputElement}} */ event) => setReason(event.target.value)}
+        />
+      </label>
+      <label>
+        <span>Your name</span>
+        <input
+          placeholder="Counts only without a token or a certificate"
+          value=${by}
+          onInput=${(/** @type {{target: HTMLInputElement}} */ event) => setBy(event.target.value)}
         />
       </label>
       <div class="row">

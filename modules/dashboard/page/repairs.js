@@ -1,7 +1,17 @@
 // What waits for an operator: paused runs, dead letters, and workflows that cannot go on.
 // docs/guide/repairs.md says what each action does.
-import { ActorLink, code, Facts, List, Time, Title, Trouble, useActions } from "./controls.js";
-import { html, useContext, useState } from "./htm-preact.js";
+import {
+  ActorLink,
+  code,
+  Facts,
+  Fold,
+  List,
+  Time,
+  Title,
+  Trouble,
+  useActions,
+} from "./controls.js";
+import { html, useContext } from "./htm-preact.js";
 import { useLoaded, usePages } from "./loading.js";
 import { change, LONG_LIMIT_MS, Problem, read, SessionContext } from "./requests.js";
 import { count, plural } from "./words.js";
@@ -67,22 +77,16 @@ function useRepairs(subject, actor) {
   return { pages, button, outcome: actions.outcome };
 }
 
-/** @param {{subject: Subject, id: string}} props */
-function LoadedParams({ subject, id }) {
+/**
+ * The list of all entries has no parameters, because they may be large.
+ * @param {{subject: Subject, id: string}} props
+ */
+function Params({ subject, id }) {
   const { value, problem } = useLoaded(`params ${id}`, (session) =>
     read(session, pathOf(subject, id)),
   );
   const params = value && entriesIn(value)[0]?.params;
   return html`<${Trouble} problem=${problem} />${value && (params ? code(JSON.stringify(params)) : "None are known.")}`;
-}
-
-/** The list of all entries has no parameters, because they may be large. @param {{subject: Subject, entry: Entry}} props */
-function Params({ subject, entry }) {
-  const [open, setOpen] = useState(false);
-  return html`<details onToggle=${(/** @type {{target: HTMLDetailsElement}} */ event) => setOpen(event.target.open)}>
-    <summary>Parameters</summary>
-    ${open && html`<${LoadedParams} subject=${subject} id=${entry.id} />`}
-  </details>`;
 }
 
 /** @param {{subject: Subject, entry: Entry, facts: [string, View][], children: View}} props */
@@ -101,7 +105,7 @@ function Row({ subject, entry, facts, children }) {
     <div>
       <b>${entry.what}</b>
       <${Facts} of=${all} />
-      <${Params} subject=${subject} entry=${entry} />
+      <${Fold} summary="Parameters"><${Params} subject=${subject} id=${entry.id} /><//>
     </div>
     <div class="row">${children}</div>
   </li>`;

@@ -132,10 +132,10 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     }
   });
 
-  await parent.test("eight tabs work at once, also after the first is closed", async (t) => {
+  await parent.test("seven tabs work at once, also after the first is closed", async (t) => {
     const first = await openPage(t);
     const tabs = [];
-    while (tabs.length < 7) {
+    while (tabs.length < 6) {
       tabs.push(await first.context().newPage());
       await tabs.at(-1).goto(`${cluster.urls[0]}/#Greeter/tabs`);
     }

@@ -281,6 +281,9 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
       await button(page.locator("#maps"), "Show more").click();
       await shows(page, "#maps li li", "receipt 69");
       assert.equal(await page.locator("#maps li li").count(), 70);
+      await page.getByLabel("First key").fill("68");
+      await page.keyboard.press("Enter");
+      await shows(page, "#maps li li:first-child", "receipt 68");
 
       await page.goto(`${home}/#Cart/dan`);
       await page.getByText("Call a method").click();
@@ -306,6 +309,7 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
     await edit("9000", "8100");
     await shows(page, "#difference", /spent\s*9000 becomes 8100/);
     await page.getByLabel("Reason").fill("ticket 17");
+    await page.getByLabel("Your name").fill("support");
     await paid("ann", "A-101", 1);
     await customer("ann").shipped({ id: "A-101", parcel: "DHL 4712" });
     await shows(page, "#state pre", '"spent": 9450');
@@ -319,7 +323,7 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
     await picture(page, "actor");
     await button(page, "Apply this difference").click();
     await shows(page, "#state pre", '"spent": 8550');
-    await shows(page, "#patches", /ticket 17.*9450.*8550/s);
+    await shows(page, "#patches", /ticket 17.*support.*9450.*8550/s);
   });
 
   await parent.test(
@@ -414,7 +418,10 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
       await cluster.end(2, "SIGTERM");
       await shows(page, ".events .warning", "n2 was stopped");
       await shows(page, ".node.warning", /n2\s*stopped/);
-      assert.doesNotMatch(await page.locator(".events li").first().innerText(), /did not answer/);
+      assert.doesNotMatch(
+        await page.locator(".events").innerText(),
+        /did not answer.*n2 is stopping/s,
+      );
       await picture(page, "stopped");
       cluster.startNode(2);
       await shows(page, ".events", /n2 was started again.*n2 was stopped/s);
