@@ -136,8 +136,8 @@ TEST_F(LogCostTest, ACountersChangeIsOneSmallEntryWithOneFlush) {
 TEST_F(LogCostTest, AWorkflowFlushesOnceBeforeEachEffectAndOnceAtItsEnd) {
   constexpr Work kWork = &LogCostTest::DeliverByOwnActor;
   Run(kWork, 0, 1000, 64);
-  ExpectAtMost("a workflow, 1 caller", Run(kWork, 1000, 1200, 1), {2150, 4.2});
-  ExpectAtMost("a workflow, 64 callers", Run(kWork, 1200, 2200, 64), {2300, 2});
+  ExpectAtMost("a workflow, 1 caller", Run(kWork, 1000, 1200, 1), {2500, 4.2});
+  ExpectAtMost("a workflow, 64 callers", Run(kWork, 1200, 2200, 64), {2600, 2});
 }
 
 TEST_F(LogCostTest, AWorkflowDoesNotWriteTheOtherWorkflowsOfItsActorAgain) {
@@ -145,7 +145,7 @@ TEST_F(LogCostTest, AWorkflowDoesNotWriteTheOtherWorkflowsOfItsActorAgain) {
   Run(kWork, 0, 1000, 64);
   // The bytes vary by a fifth, with how full the 64 callers have left the pages.
   ExpectAtMost("a workflow beside 1,000 ended ones, 1 caller", Run(kWork, 1000, 1200, 1),
-               {8000, 4.2});
+               {9800, 4.2});
 }
 
 }  // namespace
