@@ -1,7 +1,7 @@
 // The search: finds actors by their type, their key or their state, and workflows by their id.
 import { addressOf, addressOfActor } from "./address.js";
 import { ActorLink, List, Title } from "./controls.js";
-import { html, useContext, useEffect, useState } from "./htm-preact.js";
+import { html, useContext, useLayoutEffect, useState } from "./htm-preact.js";
 import { usePages } from "./loading.js";
 import {
   findType,
@@ -135,7 +135,7 @@ export function Search({ q = "" }) {
 /** `q` is the text of the search that is shown, if one is. @param {{q?: string}} props */
 export function SearchBox({ q }) {
   const [text, setText] = useState(q ?? "");
-  useEffect(() => setText(q ?? ""), [q]);
+  useLayoutEffect(() => setText(q ?? ""), [q]);
   /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
   const submit = (event) => {
     event.preventDefault();
