@@ -96,9 +96,9 @@ function Contents({ found, reload }) {
             <${Fold} id="patch" summary="Change the state"><${PatchForm} ...${{ actor, state, version, reload }} /><//>`
       }
     </section>
-    <${Part} id="maps" title="Maps" items=${(found.maps ?? []).map(ofMap)} />
-    <${Part} id="reminders" title="Reminders" items=${(found.reminders ?? []).map(ofReminder)} />
-    <${Part} id="patches" title="Changes by operators" items=${(found.patches ?? []).map(ofPatch)} />`;
+    <${Part} id="maps" title="Maps" items=${found.maps.map(ofMap)} />
+    <${Part} id="reminders" title="Reminders" items=${found.reminders.map(ofReminder)} />
+    <${Part} id="patches" title="Changes by operators" items=${found.patches.map(ofPatch)} />`;
 }
 
 /** @param {{actor: string}} props */

@@ -10,13 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "troupe/http/json/json_workflows.h"
+#include "troupe/http/server/http_parameters.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
-
-constexpr size_t kHttpPageWorkflowsMax = 1000;  // The most that one actor answers.
 
 std::string CursorOf(const WorkflowPlace& place) {
   return absl::StrCat(place.type, ".", absl::WebSafeBase64Escape(place.key), ".",
@@ -30,33 +29,28 @@ bool ReadCursor(const std::string& cursor, WorkflowPlace& out) {
          absl::WebSafeBase64Unescape(parts[2], &out.id);
 }
 
-// Throws FAILED if the parameter is wrong.
-void ReadWorkflowParameter(JsonCalls& calls, const std::string& name, const std::string& value,
-                           WorkflowFilter& filter, WorkflowPaging& paging) {
-  const auto expect = [&](bool holds, const std::string& expected) {
-    if (holds) return;
-    Throw(
-        Failed(absl::StrCat("parameter ", name, ": expected ", expected, ", got \"", value, "\"")));
-  };
-  if (name == "type") {
-    const auto type = calls.TypeNamed(value);
+// These throw FAILED if a parameter is wrong.
+WorkflowFilter ReadWorkflowFilter(JsonCalls& calls, const HttpParameters& parameters) {
+  WorkflowFilter filter{.prefix = parameters.Text("prefix").value_or(""),
+                        .where = parameters.Text("where").value_or(""),
+                        .status = parameters.Text("status").value_or(""),
+                        .id = parameters.Text("id").value_or("")};
+  if (const absl::Status known = CheckWorkflowStatus(filter.status); !known.ok())
+    Throw(Failed(absl::StrCat("parameter ", known.message())));
+  if (const std::optional<std::string> name = parameters.Text("type")) {
+    const auto type = calls.TypeNamed(*name);
     if (!type.ok()) Throw(Failed(std::string(type.status().message())));
     filter.type = *type;
-  } else if (name == "status") {
-    const absl::Status known = CheckWorkflowStatus(value);
-    if (!known.ok()) Throw(Failed(absl::StrCat("parameter ", known.message())));
-    filter.status = value;
-  } else if (name == "after") {
-    expect(ReadCursor(value, paging.after.emplace()), "the `next` of the page before");
-  } else if (size_t& limit = paging.limit; name == "limit") {
-    expect(absl::SimpleAtoi(value, &limit) && limit >= 1 && limit <= kHttpPageWorkflowsMax,
-           absl::StrCat("1 to ", kHttpPageWorkflowsMax));
-  } else if (name == "id") {
-    filter.id = value;
-  } else {
-    expect(name == "prefix" || name == "where", "id, status, type, prefix, where, after or limit");
-    (name == "prefix" ? filter.prefix : filter.where) = value;
   }
+  return filter;
+}
+
+WorkflowPaging ReadWorkflowPaging(const HttpParameters& parameters) {
+  WorkflowPaging paging{.limit = parameters.Limit()};
+  const std::optional<std::string> after = parameters.Text("after");
+  if (after && !ReadCursor(*after, paging.after.emplace()))
+    HttpParameters::Refuse("after", "the `next` of the page before", *after);
+  return paging;
 }
 
 // What was found is worth knowing even if some types or actors have not answered.
@@ -80,8 +74,10 @@ kj::Promise<HttpReply> ListWorkflowsByHttp(Host& host, JsonCalls& calls, const H
   WorkflowPaging paging;
   SendOptions options;
   KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] {
-                 for (const auto& [name, value] : request.query)
-                   ReadWorkflowParameter(calls, name, value, filter, paging);
+                 const HttpParameters parameters(
+                     request, {"id", "status", "type", "prefix", "where", "after", "limit"});
+                 filter = ReadWorkflowFilter(calls, parameters);
+                 paging = ReadWorkflowPaging(parameters);
                  options = OptionsOf(request, identify);
                })) {
     return Problem(400, Words(*error));
