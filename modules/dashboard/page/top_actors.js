@@ -1,7 +1,7 @@
 // TopActors: the busiest and the largest actors, and the slowest methods.
 import { ActorLink } from "./controls.js";
 import { html, useRef } from "./htm-preact.js";
-import { count, milliseconds } from "./words.js";
+import { count, milliseconds, plural } from "./words.js";
 
 const size = (bytes) => (bytes < 10000 ? `${bytes} B` : count(bytes).replace(/[kM]$/, " $&B"));
 
@@ -25,7 +25,7 @@ export function TopActors({ top: newest }) {
         )}
       </ul>`;
   return html`<div class="top" ref=${place}>
-    ${list("Busiest actors", top?.busiest, (one) => `${count(one.turns_per_second)} turns/s`)}
+    ${list("Busiest actors", top?.busiest, (one) => `${plural(one.turns_per_second, "turn")}/s`)}
     ${list("Largest actors", top?.largest, (one) => size(one.bytes))}
     ${list("Slowest methods", top?.slowest, (one) => `up to ${milliseconds(one.longest_ms)}`)}
   </div>`;

@@ -418,6 +418,7 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
       await cluster.end(2, "SIGTERM");
       await shows(page, ".events .warning", "n2 was stopped");
       await shows(page, ".node.warning", /n2\s*stopped/);
+      assert.match(await page.locator(".headline").innerText(), /n2 is stopped/);
       assert.doesNotMatch(
         await page.locator(".events").innerText(),
         /did not answer.*n2 is stopping/s,

@@ -204,8 +204,10 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                                   : "Start it again; its log has the stack trace",
                      Since(report, node.name)});
     }
-    if (!node.blocked && !node.is_joining())
-      (node.answer.trouble.empty() ? cut : down).push_back(node.name);
+    // A process that was stopped may answer for a moment longer.
+    const bool runs =
+        node.answer.trouble.empty() && !(node.stopped && node.answer.boot == node.boot);
+    if (!node.blocked && !node.is_joining()) (runs ? cut : down).push_back(node.name);
   }
   if (!cut.empty()) {
     const std::string& notice =
