@@ -178,7 +178,7 @@ bool Redaction::ContainsSecret(capnp::Type type, std::set<uint64_t>& seen) {
 
 void Redaction::LearnValues(capnp::DynamicStruct::Reader message) { LearnFrom(message); }
 
-void Redaction::LearnFrom(capnp::DynamicValue::Reader value) {
+void Redaction::LearnFrom(const capnp::DynamicValue::Reader& value) {
   if (value.getType() == capnp::DynamicValue::LIST) {
     for (const auto item : value.as<capnp::DynamicList>()) LearnFrom(item);
   }

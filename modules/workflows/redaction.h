@@ -49,7 +49,7 @@ class Redaction {
 
  private:
   bool ContainsSecret(capnp::Type type, std::set<uint64_t>& seen);
-  void LearnFrom(capnp::DynamicValue::Reader value);
+  void LearnFrom(const capnp::DynamicValue::Reader& value);
   void LearnAllOf(capnp::DynamicValue::Reader secret);
   void Learn(std::string_view secret, size_t bytes_min);
   bool IsSecretName(std::string_view name) const;
