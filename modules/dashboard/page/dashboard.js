@@ -14,6 +14,10 @@ const Dot = ({ grade }) => html`<i class="dot ${grade}" aria-hidden="true"></i>`
 
 // ---- What is wrong
 
+// Only the notice of a node tells of workflows that are stuck or keep failing.
+const mayNeedRepairs = ({ paused_runs, dead_letters, nodes }) =>
+  paused_runs.count + dead_letters.count > 0 || nodes.some(({ notice }) => notice);
+
 // If `brief`, it has only the worst finding, so that the view below is in sight.
 export function Headline({ report, received, lost, brief }) {
   if (!report && !lost) return html`<div class="headline"><h1>Connecting …</h1></div>`;
@@ -41,7 +45,7 @@ export function Headline({ report, received, lost, brief }) {
         ${rest.map((one) => html`<li>${sentence(one)}${advice(one)}</li>`)}
       </ul>`
     }
-    ${!brief && !lost && first.grade !== "good" && html`<p>${repairs}</p>`}
+    ${!brief && report && mayNeedRepairs(report.status) && html`<p>${repairs}</p>`}
     ${
       lost &&
       html`<p>
