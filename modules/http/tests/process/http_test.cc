@@ -334,8 +334,8 @@ TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
   EXPECT_THAT(Ask(0, Get("/dashboard/passwd")), StartsWith("HTTP/1.1 404"));
   Ask(0, Post("/actors/Greeter/world/greet", R"({"name":"ann"})"));
   EXPECT_THAT(Ask(1, Get("/actors/greeter/world")),
-              AllOf(HasSubstr(R"("actor":"Greeter/world")"), HasSubstr(R"("state":{"times":1}})")));
-  EXPECT_THAT(Ask(1, Get("/actors/Greeter/nobody")), HasSubstr(R"("state":null})"));
+              AllOf(HasSubstr(R"("actor":"Greeter/world")"), HasSubstr(R"("state":{"times":1})")));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter/nobody")), HasSubstr(R"("exists":false})"));
   EXPECT_THAT(Ask(1, Get("/actors/Nobody/world")), StartsWith("HTTP/1.1 404"));
   EXPECT_THAT(Ask(1, Get("/cluster")),
               AllOf(HasSubstr("All is well: 3 nodes answer"), HasSubstr(R"("type":"Greeter")")));
@@ -361,7 +361,7 @@ TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
               AllOf(StartsWith("HTTP/1.1 401"), HasSubstr("the state of Account needs a token")));
   EXPECT_THAT(Ask(0, Get("/actors/Account")), StartsWith("HTTP/1.1 401"));
   const auto token = absl::StrCat("Authorization: Bearer ", kHttpToken, "\r\n");
-  EXPECT_THAT(Ask(0, Get("/actors/Account/ann", token)), HasSubstr(R"("state":null})"));
+  EXPECT_THAT(Ask(0, Get("/actors/Account/ann", token)), HasSubstr(R"("exists":false})"));
   EXPECT_THAT(Ask(0, Get("/actors/Account", token)), StartsWith("HTTP/1.1 200"));
 
   const auto from_page = [](const std::string& path, const std::string& host,
