@@ -262,8 +262,11 @@ export class SocketClient {
     options?: TopicOptions,
   ): Promise<Subscription<Known<TopicMessages, T>>>;
 
-  /** Makes the user present at an actor, until `leave()` or the end of this client. */
-  join(type: ActorType, key: string): Promise<Presence>;
+  /**
+   * Makes the user present at an actor, until `leave()`, the `signal` or the end of this client. The
+   * signal also ends the wait for a connection.
+   */
+  join(type: ActorType, key: string, options?: { signal?: AbortSignal }): Promise<Presence>;
 
   /** Asks the `token` function now, for new claims. Once it resolves, requests use that token. */
   renew(): Promise<void>;
@@ -294,7 +297,10 @@ export interface SocketOptions {
   token?: Token;
   /**
    * How long a call may take, in milliseconds, through all connections. By default, it has 30
-   * seconds, and more while a long message is still under way.
+   * seconds, and more while a long message is still under way. `subscribe()` and `join()` wait as long.
+   *
+   * With `Infinity`, they and all calls outlast any outage. Only a call that may change something
+   * still fails, five minutes after it was first sent, because a later retry could run it twice.
    */
   timeout?: number;
   /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */

@@ -2,6 +2,9 @@
 //
 // A read that is sent again runs again, and must not see its client's later changes. So a change is
 // held back while a read of the same actor is open. A call gets its id when it is no longer held.
+//
+// A change must not be retried after its time limit, because the cluster may have forgotten its
+// answer. So `timeout: Infinity` lifts the limit only while sending the call cannot run it twice.
 import { TroupeError } from "./answers.js";
 import { countdown, defaultTimeout, longestNodeTimeout } from "./refs.js";
 
@@ -55,16 +58,22 @@ export class SocketCalls {
         this.#pump();
       };
       const abort = () => giveUp(signal.reason);
-      const late = () => giveUp(this.noAnswer(path, limit));
-      const cancel = this.whenLate(limit + answerDelay, timeout, late);
+      const late = () => this.#hasNoLimit(call) || giveUp(this.noAnswer(path, limit));
+      let cancel;
+      const startClock = () => {
+        cancel?.();
+        cancel = this.whenLate(limit + answerDelay, timeout, late);
+        call.left = countdown(limit);
+      };
       signal?.addEventListener("abort", abort);
       const release = () => {
         cancel();
         signal?.removeEventListener("abort", abort);
       };
-      const times = { timeout, limit, left: countdown(limit) };
+      const times = { timeout, limit, startClock };
       const lane = this.#laneOf(path);
       const call = { path, lane, text, bytes, check, ...times, resolve, reject, release };
+      startClock();
       this.#all.add(call);
       this.#bytes += bytes;
       lane.held.add(call);
@@ -118,6 +127,10 @@ export class SocketCalls {
     return new TroupeError(cause ? `${text}: ${cause.message}` : text, "disconnected", { cause });
   }
 
+  #hasNoLimit({ timeout, retried, path }) {
+    return timeout === Infinity && (!retried || this.#isRead(path) === true);
+  }
+
   #laneOf(path) {
     const [kind, type, key] = path.split("/");
     const actor = `${kind}/${type.toLowerCase()}/${key}`;
@@ -142,6 +155,7 @@ export class SocketCalls {
     const { calls, bytes } = this.#connection.welcome;
     for (const [id, call] of this.#unsent) {
       if (this.#sent.size >= calls || this.#sentBytes >= bytes || call.check) return;
+      if (this.#hasNoLimit(call)) call.startClock();
       if (call.left() <= 0) {
         this.#take(call).reject(this.noAnswer(call.path, call.limit));
       } else if (call.bytes > bytes) {

@@ -72,8 +72,8 @@ export class SocketClient {
   }
 
   // A node knows one presence for each actor, which all who have joined share.
-  async join(type, key) {
-    this.#requireUsable({});
+  async join(type, key, { signal } = {}) {
+    this.#requireUsable({ signal });
     const path = pathOf("actors", type, key);
     if (!this.#presences.has(path)) this.#presences.set(path, this.#presenceAt(path));
     const presence = this.#presences.get(path);
@@ -83,7 +83,11 @@ export class SocketClient {
       if (presence.holders.delete(end) && presence.holders.size === 0) presence.end();
       end();
     };
-    await this.#begun(path, presence, leave);
+    signal?.addEventListener("abort", leave);
+    ended.then(() => signal?.removeEventListener("abort", leave));
+    // Others may go on waiting for the presence that they share with this caller.
+    const begun = Promise.race([presence.begun, ended.then((error) => Promise.reject(error))]);
+    await this.#begun(path, { begun }, leave).finally(() => signal?.throwIfAborted());
     return { leave, ended };
   }
 

@@ -34,6 +34,41 @@ test("a ledger holds behind a balancer that breaks connections and keeps a drain
   await ledger.check();
 });
 
+test("without a time limit, a long outage fails only the changes that were sent", async (t) => {
+  const plaza = await Plaza.start(t);
+  let isDown = false;
+  const connections = [];
+  const line = createServer((client) => {
+    if (isDown) return client.destroy();
+    connections.push(client);
+    pipeline(client, connect(plaza.ports[0], "127.0.0.1"), client, () => {});
+  });
+  await once(line.listen(0, "127.0.0.1").unref(), "listening");
+  const urls = `ws://127.0.0.1:${line.address().port}`;
+  const client = plaza.login("ida", { urls, timeout: Infinity });
+  const stall = client.actor("Stall", "ida");
+  await stall.add({ by: 1 });
+
+  isDown = true;
+  for (const connection of connections) connection.destroy();
+  const sent = stall.add({ by: 10 }); // The client has not noticed yet.
+  const read = stall.value();
+  await until(() => client.state === "connecting");
+  const unsent = stall.add({ by: 100 });
+  const leaving = new AbortController();
+  const joined = client.join("Stall", "ida", { signal: leaving.signal });
+  leaving.abort();
+  await assert.rejects(joined, { name: "AbortError" });
+
+  const now = Date.now; // As if the machine had slept for an hour.
+  t.mock.method(Date, "now", () => now() + 3_600_000);
+  isDown = false;
+  await assert.rejects(sent, { kind: "disconnected" });
+  t.mock.restoreAll();
+  assert.equal((await read).value, 1);
+  assert.equal((await unsent).value, 101);
+});
+
 test("a client tries a balancer again quickly while that chooses a frozen node", async (t) => {
   // The first socket is welcomed, and then hears nothing more. The others never open.
   let sockets = 0;
