@@ -47,3 +47,8 @@ target_include_directories(troupe-chat-node PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/
 troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)
+
+# The tests of the dashboard define this function if they find Chromium.
+if(COMMAND troupe_browser_test)
+  troupe_browser_test(shop_page_test tests/shop_page.test.mjs troupe-shop)
+endif()

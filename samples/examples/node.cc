@@ -22,6 +22,7 @@
 #include "patterns/scheduled_job.h"
 #include "patterns/unique_value.h"
 #include "product.h"
+#include "purchase.h"
 #include "troupe/actors/main.h"
 
 int main(int argc, char** argv) {
@@ -30,6 +31,7 @@ int main(int argc, char** argv) {
   // The samples bank and shop, on which the guide builds.
   node.Host<AccountActor>();
   node.ProvideFlags<ShopConfig>().Host<ProductActor>().Host<CartActor>().Host<CustomerActor>();
+  node.Host<PurchaseActor>().Host<OrderListActor>();
 
   // The guide.
   node.Host<PrimeCounterActor>().Host<PrimeSurveyActor>().Host<DoorbellActor>().Know<Chime>();

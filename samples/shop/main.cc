@@ -2,6 +2,7 @@
 #include "cart.h"
 #include "customer.h"
 #include "product.h"
+#include "purchase.h"
 #include "troupe/public_port/public_port.h"
 
 int main(int argc, char** argv) {
@@ -10,6 +11,8 @@ int main(int argc, char** argv) {
       .ProvideFlags<ShopConfig>()
       .Host<CartActor>()
       .Host<CustomerActor>()
+      .Host<PurchaseActor>()
+      .Host<OrderListActor>()
       .With<troupe::PublicPort>()
       .Run();
 }

@@ -2,6 +2,7 @@
 #include "customer.h"
 #include "fake_provider.h"
 #include "product.h"
+#include "purchase.h"
 #include "troupe/testing/fuzzer.h"
 
 using troupe::Task;
@@ -15,6 +16,8 @@ TEST(Shop, RefundsAnOrderThatIsNotShippedInThreeDays) {
   harness.Host<ProductActor>();
   harness.Host<CartActor>();
   harness.Host<CustomerActor>();
+  harness.Host<PurchaseActor>();
+  harness.Host<OrderListActor>();
   harness.Provide(ShopConfig());
   harness.FakeProvider([&](const troupe::WebRequest& sent) { return provider.Perform(sent); });
 
@@ -30,6 +33,8 @@ TEST(Shop, RefundsAnOrderThatIsNotShippedInThreeDays) {
   harness.Advance(absl::Seconds(5));
   EXPECT_EQ(provider.kept_cents(), 0u);
   EXPECT_EQ(harness.Await(tea.Look()).stock, 10u);
+  const auto page = harness.Await(harness.Get<OrderList>("ann").Page(""));
+  EXPECT_EQ(page.orders.at(0).stage, Stage::REFUNDED);
 }
 
 std::string AnyOrder(Scenario& scenario) { return scenario.OneOf({"1", "2"}); }
@@ -39,6 +44,7 @@ TEST(Shop, LosesNeitherTeaNorMoney) {
   fuzzer.Host<ProductActor>();
   fuzzer.Host<CartActor>();
   fuzzer.Host<CustomerActor>();
+  fuzzer.Host<PurchaseActor>();
   fuzzer.Provide(ShopConfig{.shipping_time = absl::Minutes(45)});  // The clocks jump by an hour.
   fuzzer.FakeProvider([](Scenario& scenario, const troupe::WebRequest& request) {
     return scenario.model<FakeProvider>().Perform(request);

@@ -14,12 +14,12 @@ if(NOT (TROUPE_node AND TROUPE_chromium AND TROUPE_playwright))
   return()
 endif()
 
-set(pictures ${PROJECT_BINARY_DIR}/screenshots)
-file(MAKE_DIRECTORY ${pictures})
-set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}
-  CHROMIUM=${TROUPE_chromium} SCREENSHOTS=${pictures} SLOWDOWN=${TROUPE_TEST_SLOWDOWN})
-# browser_test(name script program)
-function(browser_test name script program)
+# troupe_browser_test(name script program), which samples/ uses, too.
+function(troupe_browser_test name script program)
+  set(pictures ${PROJECT_BINARY_DIR}/screenshots)
+  file(MAKE_DIRECTORY ${pictures})
+  set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}
+    CHROMIUM=${TROUPE_chromium} SCREENSHOTS=${pictures} SLOWDOWN=${TROUPE_TEST_SLOWDOWN})
   add_custom_target(${name} ALL)
   add_dependencies(${name} ${program})
   troupe_add_test(${name} TIMEOUT 400 COMMAND ${TROUPE_node} --test ${CMAKE_CURRENT_SOURCE_DIR}/${script})
@@ -27,5 +27,5 @@ function(browser_test name script program)
   set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}")
 endfunction()
 
-browser_test(dashboard_test dashboard.test.mjs troupe-hello)
-browser_test(dashboard_shop_test shop.test.mjs troupe-till-shop)
+troupe_browser_test(dashboard_test dashboard.test.mjs troupe-hello)
+troupe_browser_test(dashboard_shop_test shop.test.mjs troupe-till-shop)

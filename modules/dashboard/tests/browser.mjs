@@ -1,7 +1,11 @@
-// What the tests of the dashboard do with Chromium. Pictures go to the folder SCREENSHOTS.
+// What the tests of the dashboard and of the samples' pages do with Chromium. Pictures go to the
+// folder SCREENSHOTS.
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 
 const { chromium } = createRequire(import.meta.url)("playwright-core");
 const { CHROMIUM, SCREENSHOTS } = process.env;
@@ -14,10 +18,26 @@ export const PHONE = {
   deviceScaleFactor: 2,
 };
 
-export async function launch(t) {
+export async function until(holds) {
+  const end = Date.now() + PATIENCE_MS;
+  while (!(await holds())) {
+    assert.ok(Date.now() < end, `waited in vain for ${holds}`);
+    await setTimeout(50);
+  }
+}
+
+export function newDirectory() {
+  const directory = mkdtempSync(join(tmpdir(), "troupe-browser-"));
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  return directory;
+}
+
+export const button = (within, name) => within.getByRole("button", { name, exact: true });
+
+export async function launch(t, args = []) {
   const browser = await chromium.launch({
     executablePath: CHROMIUM,
-    args: ["--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server"],
+    args: ["--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server", ...args],
   });
   t.after(() => browser.close());
   return browser;

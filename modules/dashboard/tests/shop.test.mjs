@@ -1,35 +1,28 @@
 // The daily work of support and on-call, in a real browser, on three real nodes of the shop.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { Client } from "../../clients/javascript/index.js";
 import { Cluster } from "../../clients/javascript/test/cluster.js";
-import { launch, openWindow, PATIENCE_MS, PHONE, picture, shows, SLOWDOWN } from "./browser.mjs";
+import {
+  button,
+  launch,
+  newDirectory,
+  openWindow,
+  PHONE,
+  picture,
+  shows,
+  SLOWDOWN,
+  until,
+} from "./browser.mjs";
 import { Provider } from "./provider.mjs";
 
 const LONG_KEY = "k".repeat(200);
 const NAMES = ["josé", "Zoë Müller", "王伟", 'say "hi"', "50% off", "<b>tom</b>", LONG_KEY];
 
-async function until(holds) {
-  const end = Date.now() + PATIENCE_MS;
-  while (!(await holds())) {
-    assert.ok(Date.now() < end, `waited in vain for ${holds}`);
-    await setTimeout(50);
-  }
-}
-
-function newDirectory() {
-  const directory = mkdtempSync(join(tmpdir(), "troupe-dashboard-"));
-  process.on("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
-  return directory;
-}
-
-const button = (within, name) => within.getByRole("button", { name, exact: true });
 const focused = (page) => page.evaluate(() => document.activeElement.textContent.trim());
 
 async function search(page, text) {
@@ -123,7 +116,11 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
       await shows(page, "#matches .problem", "one of the fields spent");
       await search(page, "A-100");
       await (await shows(page, "#by-id a", "A-100 of Customer/ann")).click();
-      await shows(page, "#workflow", /arguments\s*{"id":"A-100"}\s*result\s*{"cents":9000}/);
+      await shows(
+        page,
+        "#workflow",
+        /arguments\s*{"id":"A-100","cents":0}\s*result\s*{"cents":9000}/,
+      );
       await shows(
         page,
         ".steps .done",

@@ -8,6 +8,7 @@
 #include "cart.h"
 #include "customer.h"
 #include "product.h"
+#include "purchase.h"
 #include "till.troupe.h"
 #include "troupe/actors/main.h"
 #include "troupe/fetch/fetch.h"
@@ -47,6 +48,8 @@ int main(int argc, char** argv) {
       .ProvideFlags<ShopConfig>()
       .Host<CartActor>()
       .Host<CustomerActor>()
+      .Host<PurchaseActor>()
+      .Host<OrderListActor>()
       .Host<TillActor>()
       .Run();
 }
