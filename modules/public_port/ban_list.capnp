@@ -1,4 +1,4 @@
-# BanList: the users who are shut out of the public port. C++ programs call it through bans.h, and
+# BanList: the users and tokens that the public port refuses. C++ programs call it through bans.h, and
 # operators by `troupe call BanList/all ...`. README.md has the rules.
 #
 # The cluster has one such actor, with the key "all". Each worker that serves a public port keeps a
@@ -19,8 +19,14 @@ interface BanList {
   disconnect @3 (user :Text) -> ();
   bannedUntil @4 (user :Text) -> (until :Troupe.Optional(Troupe.Time)) $Troupe.readOnly;
 
-  list @5 (after :Text) -> (bans :List(BannedUser), more :Bool, newest :BanMark) $Troupe.readOnly;
-  # Returns the bans whose users' names follow `after`, and the last change that they include.
+  revoke @7 (user :Text, tokenId :Text, duration :Troupe.Duration) -> ();
+  # Refuses the user's tokens whose claim `jti` is `tokenId`. `duration` must outlast them.
+
+  list @5 (after :Text, revoked :Bool) -> (bans :List(BannedUser), more :Bool, newest :BanMark)
+      $Troupe.readOnly;
+  # Returns the bans whose users' names follow `after`, and the last change that they include. With
+  # `revoked`, it returns the revoked tokens instead, and `after` is a user's name, a line break and
+  # a token's id. A node of 1.0.0-rc.1 ignores `revoked`, so the worker reads the bans twice.
 
   changes @6 (after :BanMark) -> (known :Bool, changes :List(BanChange), more :Bool) $Troupe.readOnly;
   # `known` is false if the list does not have that change. The worker must then read all bans again.
@@ -35,6 +41,7 @@ interface BanNews {
 struct BannedUser {
   user @0 :Text;
   until @1 :Troupe.Time;
+  tokenId @2 :Text;  # Empty for a ban.
 }
 
 struct BanMark {
@@ -48,14 +55,16 @@ struct BanChange {
   mark @0 :BanMark;
   kind @1 :Kind;  # A worker skips a kind that it does not know.
   user @2 :Text;
-  until @3 :Troupe.Time;             # For `ban`.
+  until @3 :Troupe.Time;             # For `ban` and `revoke`.
   places @4 :List(Troupe.ActorRef);  # For `kick`.
+  tokenId @5 :Text;                  # For `revoke`.
 
   enum Kind {
     ban @0;
     unban @1;
     kick @2;
     disconnect @3;
+    revoke @4;
   }
 }
 

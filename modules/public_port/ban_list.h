@@ -21,8 +21,20 @@ namespace troupe {
 inline constexpr char kBanListKey[] = "all";  // Of the cluster's one list, and of its topic.
 
 class BanList final : public Actor<schema::BanList, schema::BanListState> {
+  // Names that are refused until some time, which counts in milliseconds since 1970.
+  struct Entries {
+    void Put(const std::string& name, int64_t until_ms);
+    void Drop(const std::string& name);
+    void DropEnded(absl::Time now);
+
+    StateMap<std::string, int64_t> until;
+    // An index of the entries that end, the earliest first. Its values mean nothing.
+    StateMap<std::pair<int64_t, std::string>, uint8_t> ending;
+  };
+
   kj::Promise<void> ban(BanContext call) override;
   kj::Promise<void> unban(UnbanContext call) override;
+  kj::Promise<void> revoke(RevokeContext call) override;
   kj::Promise<void> kick(KickContext call) override;
   kj::Promise<void> disconnect(DisconnectContext call) override;
   kj::Promise<void> bannedUntil(BannedUntilContext call) override;
@@ -35,13 +47,10 @@ class BanList final : public Actor<schema::BanList, schema::BanListState> {
                 kj::FunctionParam<void(schema::BanChange::Builder)> add_details);
   void WriteNewest(schema::BanMark::Builder out) const;
   bool Knows(schema::BanMark::Reader mark) const;
-  void Drop(const std::string& user);
-  void DropEnded();
 
-  StateMap<std::string, int64_t> until_{*this, "until"};  // In milliseconds since 1970, by user.
-  // An index of the bans that end, the earliest first. Its values mean nothing.
-  StateMap<std::pair<int64_t, std::string>, uint8_t> ending_{*this, "ending"};
-  StateMap<uint64_t, schema::BanChange> changes_{*this, "changes"};  // The newest, by number.
+  Entries bans_{{*this, "until"}, {*this, "ending"}};                   // By user.
+  Entries revoked_{{*this, "revokedUntil"}, {*this, "revokedEnding"}};  // By BanEntryName().
+  StateMap<uint64_t, schema::BanChange> changes_{*this, "changes"};     // The newest, by number.
 };
 
 }  // namespace troupe

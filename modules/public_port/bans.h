@@ -1,4 +1,4 @@
-// Bans: shuts users of the public port out, on all nodes at once.
+// Bans: shuts users or single tokens out of the public port, on all nodes at once.
 //
 //   troupe::Bans bans(context());  // Or bans(client).
 //   co_await bans.Ban("eve", absl::Hours(24));
@@ -27,6 +27,10 @@ class ActorContext;
 class Client;
 
 inline constexpr size_t kBansMax = 100'000;  // Each worker with a public port keeps all in memory.
+// Counted apart from the bans, so that users who sign out cannot keep anybody from being banned.
+inline constexpr size_t kRevokedTokensMax = 100'000;
+inline constexpr size_t kTokenIdBytesMax = 255;
+inline constexpr char kTokenIdClaim[] = "jti";  // RFC 7519.
 inline constexpr size_t kKickPlacesMax = 16;
 
 class Bans {
@@ -42,6 +46,12 @@ class Bans {
   // Returns the end of the user's ban, which may be absl::InfiniteFuture(), or nothing.
   Task<std::optional<absl::Time>> BannedUntil(const std::string& user) const;
 
+  // Signs one session out: ends the sockets and streams of the user's tokens whose claim `jti` is
+  // `token_id`, and refuses these tokens with status 401. The user's other tokens go on working.
+  // The nodes forget this after `duration`, which must outlast the token and JwtOptions::leeway.
+  Task<void> Revoke(const std::string& user, const std::string& token_id,
+                    absl::Duration duration) const;
+
   // Ends the user's subscriptions to the topics among `places`, and presences in the actors among
   // them. The user's sockets stay open. Only the rules keep the user from coming back, so let the
   // same method change what they ask for, such as the members of a room.
@@ -49,7 +59,7 @@ class Bans {
 
   // Ends the user's sockets, streams and presences as if their tokens had expired. Clients then
   // fetch a new token and connect again, for example to get new roles. A JWT stays valid, so this
-  // does not keep a hostile client out.
+  // does not keep a hostile client out, as Revoke() does.
   Task<void> Disconnect(const std::string& user) const;
 
  private:

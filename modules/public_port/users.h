@@ -45,10 +45,12 @@ struct LoginAttempt {
 };
 
 struct JwtOptions {
-  // Set one of these three. Files and addresses are read again without a restart.
+  // Set one of these four. Files and addresses are read again without a restart.
   std::string keys = {};         // The https address of a JWKS, or a file with a JWKS or PEM keys.
   std::string secret = {};       // At least 32 random bytes.
   std::string secret_file = {};  // Has one secret in each line. The first one signs.
+  // The environment variable that has the secret. If it has none, the public port does not open.
+  std::string secret_variable = {};
   // The values of `iss` and `aud`. Keys from an address need both, because a provider signs the
   // tokens of other services, too. The audience "*" accepts any or none.
   std::string issuer = {};
@@ -81,7 +83,7 @@ struct UsersOptions {
 
 // Returns a JWT (HS256) that a port with these options accepts, for programs with their own login.
 // Throws FAILED unless the options have a secret, and the user a name and a time of expiry. Reads
-// `secret_file` each time.
+// `secret_file` each time. To be able to revoke the token (bans.h), give it a random claim `jti`.
 std::string SignToken(const User& user, const JwtOptions& options);
 
 }  // namespace troupe

@@ -5,6 +5,7 @@ interface Login $Troupe.actor(state = "LoginState") {
   # The key is a user's name. The first call sets the password.
   signIn @0 (password :Text $Troupe.secret) -> (token :Text $Troupe.secret)
       $Troupe.throws(["Refused"]);
+  signOut @1 () -> ();  # Revokes the caller's token.
 }
 struct LoginState {
   salt @0 :Text;
@@ -12,7 +13,8 @@ struct LoginState {
 }
 
 interface Room $Troupe.actor(state = "RoomState") {
-  say @0 (text :Text) -> () $Troupe.throws(["Refused"]);
+  # A post whose `id` the room has already is dropped, so a page may always send it again.
+  say @0 (text :Text, id :Text = "") -> () $Troupe.throws(["Refused"]);
   look @1 () -> (view :RoomView) $Troupe.readOnly;
 }
 struct RoomState { posts @0 :List(Post); }
@@ -24,6 +26,7 @@ struct Post {
   number @0 :UInt32;
   who @1 :Text;
   text @2 :Text;
+  id @3 :Text;
 }
 
 interface RoomEvents $Troupe.actor() {

@@ -1,11 +1,11 @@
-// LoginActor: checks the password of one user, and signs the token that the public port asks for.
+// LoginActor: checks the password of one user, and signs and revokes the tokens for the public
+// port.
 //
 // Anybody may call it, so it is built such that one stranger cannot keep others from signing in:
 //
 // - The rule in node.cc limits the attempts of each address. That is what stops guessing.
 // - A wrong guess has no effect on the name. If it locked the name or made it wait, a stranger
-// could
-//   lock its owner out.
+//   could lock its owner out.
 // - An address gets only one of the node's few slots for hashing, so the others stay free.
 #pragma once
 
@@ -22,6 +22,7 @@
 #include "absl/strings/escaping.h"
 #include "chat.troupe.h"
 #include "troupe/actors/who_calls.h"
+#include "troupe/public_port/bans.h"
 #include "troupe/public_port/users.h"
 
 // The right to compute one hash, which takes a core for a fifth of a second, and 16 MiB.
@@ -52,6 +53,8 @@ class LoginActor final : public Login::Actor {
   static void Declare(troupe::Declarations& declare) { declare.Uses<troupe::JwtOptions>(); }
 
  private:
+  static constexpr absl::Duration kTokenLife = absl::Hours(24);
+
   Task<std::string> SignIn(std::string password) override {
     const std::string name(context().key());
     if (!IsName(name)) throw Refused::Error({"A name has 1 to 20 small letters or digits."});
@@ -63,8 +66,18 @@ class LoginActor final : public Login::Actor {
     if (CRYPTO_memcmp(hash.data(), state_.hash.data(), hash.size()) != 0)
       throw Refused::Error({"This name has another password."});
 
-    const troupe::User user{.name = name, .expires = context().Now() + absl::Hours(24)};
+    const troupe::User user{.name = name,
+                            .claims = {{"jti", context().RandomId()}},
+                            .expires = context().Now() + kTokenLife};
     co_return troupe::SignToken(user, context().Use<troupe::JwtOptions>());
+  }
+
+  Task<void> SignOut() override {
+    const troupe::CallerInfo caller = troupe::WhoCalls(context());
+    const auto id = caller.claims.find("jti");
+    if (id == caller.claims.end()) throw troupe::Error("the caller's token has no id");
+    const absl::Duration valid = kTokenLife + context().Use<troupe::JwtOptions>().leeway;
+    co_await troupe::Bans(context()).Revoke(caller.user, id->second, valid);
   }
 
   // The hash is slow on purpose, so it runs on another thread. The wait for a slot is short,

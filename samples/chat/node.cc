@@ -4,6 +4,7 @@
 #include "login.h"
 #include "room.h"
 #include "troupe/actors/main.h"
+#include "troupe/public_port/ban_list.h"
 #include "troupe/public_port/public_port.h"
 
 int main(int argc, char** argv) {
@@ -11,7 +12,10 @@ int main(int argc, char** argv) {
   // Names are free here, so the limit counts by address even for those who have signed in.
   port.users.anonymous = {"Login.signIn limit 20/minute per address"};
   port.users.allow = {"Room.look", "Room.say limit 300/minute", "join Room/*", "read RoomEvents/*"};
-  if (const char* secret = std::getenv("CHAT_SECRET")) port.users.jwt.secret = secret;
+  // The nodes remember each sign-out for a day, so one address must not fill their list.
+  port.users.allow.push_back("Login.signOut/{user} limit 1000/day per address");
+  port.users.passed_claims = {"jti"};
+  port.users.jwt.secret_variable = "CHAT_SECRET";
   port.origins = {"*"};  // A page may use every node. No cookie lets other sites act for a user.
   port.pages = {
 #include "page.inc"
@@ -24,6 +28,7 @@ int main(int argc, char** argv) {
       .Provide(port.users.jwt)
       .Host<LoginActor>()
       .Host<RoomActor>()
+      .Host<troupe::BanList>()
       .Host<troupe::Topic>()
       .Know<RoomEvents>()
       .Know<Guest>()

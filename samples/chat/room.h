@@ -1,6 +1,7 @@
 // RoomActor: keeps the last posts of a room, and publishes all that happens there.
 #pragma once
 
+#include <algorithm>
 #include <string>
 
 #include "chat.troupe.h"
@@ -9,13 +10,18 @@
 #include "troupe/presence/presence.h"
 
 class RoomActor final : public Room::Actor, public troupe::WithPresence {
-  static constexpr size_t kPostsKept = 100;
+  static constexpr size_t kPostsKept = 100;  // page/index.html tells the users.
 
-  Task<void> Say(std::string text) override {
-    if (text.empty() || text.size() > 1500) throw Refused::Error({"A post has 1 to 1500 bytes."});
+  Task<void> Say(std::string text, std::string id) override {
+    if (text.find_first_not_of(" \t\r\n") == text.npos)
+      throw Refused::Error({"The post is empty."});
+    if (text.size() > 1500 || id.size() > 64) throw Refused::Error({"The post is too long."});
+    const std::string who = troupe::WhoCalls(context()).user;
     auto& posts = state_.posts;
+    const auto is_this = [&](const Post::Value& post) { return post.who == who && post.id == id; };
+    if (!id.empty() && std::ranges::any_of(posts, is_this)) co_return;
     const uint32_t number = posts.empty() ? 1 : posts.back().number + 1;
-    posts.push_back({number, troupe::WhoCalls(context()).user, text});
+    posts.push_back({number, who, text, id});
     if (posts.size() > kPostsKept) posts.erase(posts.begin());
     Events().Tell([&](auto& all) { all.Posted(posts.back()); });
     co_return;

@@ -5,14 +5,13 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { createRequire } from "node:module";
 import test from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Cluster, freePort } from "../../modules/clients/javascript/test/cluster.js";
+import { launch } from "../../modules/dashboard/tests/browser.mjs";
+import { fillIn, say, showsAll, texts } from "./chat_user.mjs";
 
-const { chromium } = createRequire(import.meta.url)("playwright-core");
-const { CHROMIUM, SCREENSHOTS, CHAT_NODES, CHAT_KILL } = process.env;
+const { SCREENSHOTS, CHAT_NODES, CHAT_KILL } = process.env;
 const grace = 10_000;
 
 async function startNodes(t) {
@@ -30,25 +29,6 @@ async function startNodes(t) {
   return { publicUrls, kill: (index) => cluster.kill(index) };
 }
 
-const texts = (page, selector) => page.locator(selector).allTextContents();
-
-async function shows(page, selector, expected, limit = 30_000) {
-  const end = Date.now() + limit;
-  while (`${await texts(page, selector)}` !== `${expected}` && Date.now() < end) await setTimeout(50);
-  assert.deepEqual(await texts(page, selector), expected);
-}
-
-async function fillIn(page, name, password = `secret of ${name}`) {
-  await page.getByLabel("Name").fill(name);
-  await page.getByLabel("Password").fill(password);
-  await page.getByText("Sign in").click();
-}
-
-async function say(page, text) {
-  await page.getByLabel("Message").fill(text);
-  await page.getByLabel("Message").press("Enter");
-}
-
 // Posts "1" to "100" in five seconds, and notes each list of users that the page shows from now on.
 async function chatter() {
   const [users, form] = document.querySelectorAll("#users, #say");
@@ -63,9 +43,7 @@ async function chatter() {
 
 test("the chat", { timeout: 300_000 }, async (t) => {
   const nodes = await startNodes(t);
-  const args = ["--no-sandbox", "--no-proxy-server", "--disable-gpu", "--disable-dev-shm-usage"];
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args });
-  t.after(() => browser.close());
+  const browser = await launch(t);
   const problems = [];
 
   async function signIn(name, { password, only, width = 900 } = {}) {
@@ -82,75 +60,75 @@ test("the chat", { timeout: 300_000 }, async (t) => {
   }
   const ann = await signIn("ann");
   const bob = await signIn("bob");
-  for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob"]);
+  for (const page of [ann, bob]) await showsAll(page, "#users li", ["ann", "bob"]);
 
   await t.test("refuses a wrong password", async () => {
     const thief = await signIn("ann", { password: "a good guess" });
-    await shows(thief, "#error", ["This name has another password."]);
+    await showsAll(thief, "#error", ["This name has another password."]);
     await thief.close();
   });
 
   await t.test("shows posts as text, with their authors, also after a reload", async () => {
     const posts = ["Hello, Bob! Grüße!", "<img src=x onerror=alert(1)>"];
     await say(ann, posts[0]);
-    await shows(bob, "#posts span", [posts[0]]);
+    await showsAll(bob, "#posts span", [posts[0]]);
     await say(bob, posts[1]);
-    await shows(ann, "#posts span", posts);
+    await showsAll(ann, "#posts span", posts);
     await ann.reload();
-    await shows(ann, "#posts span", posts);
-    await shows(ann, "#posts b", ["ann", "bob"]);
+    await showsAll(ann, "#posts span", posts);
+    await showsAll(ann, "#posts b", ["ann", "bob"]);
     if (SCREENSHOTS) await ann.screenshot({ path: `${SCREENSHOTS}/chat.png` });
   });
 
   await t.test("keeps rooms apart", async () => {
     await ann.getByRole("link", { name: "games" }).click();
-    await shows(bob, "#users li", ["bob"], grace / 2);
-    await shows(ann, "#posts li", []);
+    await showsAll(bob, "#users li", ["bob"], grace / 2);
+    await showsAll(ann, "#posts li", []);
     await bob.getByRole("link", { name: "games" }).click();
-    for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob"]);
+    for (const page of [ann, bob]) await showsAll(page, "#users li", ["ann", "bob"]);
   });
 
   await t.test("loses no post when a node dies, and only a user who cannot return", async () => {
     const victim = await nodeOf(ann);
     const cleo = await signIn("cleo", { only: nodes.publicUrls[victim], width: 360 });
     await cleo.getByRole("link", { name: "games" }).click();
-    for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob", "cleo"]);
+    for (const page of [ann, bob]) await showsAll(page, "#users li", ["ann", "bob", "cleo"]);
 
     const chatting = Promise.all([ann, bob].map((page) => page.evaluate(chatter)));
     await ann.locator("#posts .mine").nth(10).waitFor();
     await nodes.kill(victim);
     await chatting;
     await say(cleo, "Can anybody hear me?");
-    await shows(cleo, "#waiting span", ["Can anybody hear me?"]);
+    await showsAll(cleo, "#waiting span", ["Can anybody hear me?"]);
     await cleo.getByText("You are offline").waitFor();
     assert.ok((await cleo.locator("#log").boundingBox()).width > 350, "posts fill a phone");
     if (SCREENSHOTS) await cleo.screenshot({ path: `${SCREENSHOTS}/chat-phone.png` });
     const all = Array.from({ length: 100 }, (_, n) => `${n + 1}`);
     for (const page of [ann, bob]) {
-      await shows(page, "#users li", ["ann", "bob"]);
-      await shows(page, "#posts .mine span", all);
-      await shows(page, "#posts li:not(.mine) span", all);
+      await showsAll(page, "#users li", ["ann", "bob"]);
+      await showsAll(page, "#posts .mine span", all);
+      await showsAll(page, "#posts li:not(.mine) span", all);
       assert.notEqual(await nodeOf(page), victim);
       assert.deepEqual(await page.evaluate("lists.filter((l) => !l.startsWith('annbob'))"), []);
-      await shows(page, "#error", [""]);
-      await shows(page, "#waiting li", []);
+      await showsAll(page, "#error", [""]);
+      await showsAll(page, "#waiting li", []);
     }
     assert.deepEqual(await texts(ann, "#posts li"), await texts(bob, "#posts li"));
   });
 
   await t.test("lets a user who leaves the page go at once", async () => {
     await bob.goto("about:blank");
-    await shows(ann, "#users li", ["ann"], grace / 2);
+    await showsAll(ann, "#users li", ["ann"], grace / 2);
   });
 
   await t.test("signs out and in, even if the node that has served the page is gone", async () => {
     await ann.route("**/*", (route) => route.abort());
     await ann.getByText("Sign out").click();
     await ann.getByLabel("Password").waitFor();
-    await shows(ann, "#posts li", []);
+    await showsAll(ann, "#posts li", []);
     await fillIn(ann, "dora");
-    await shows(ann, "#users li", ["dora"]);
-    await shows(ann, "#error", [""]);
+    await showsAll(ann, "#users li", ["dora"]);
+    await showsAll(ann, "#error", [""]);
   });
   assert.deepEqual(problems, []);
 });

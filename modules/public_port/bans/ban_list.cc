@@ -1,5 +1,6 @@
 #include "troupe/public_port/ban_list.h"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "troupe/actors/calls/values.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/public_port/bans.h"
+#include "troupe/public_port/bans/entry_name.h"
 #include "troupe/public_port/users.h"
 #include "troupe/rpc/status.h"
 
@@ -17,7 +19,7 @@ namespace {
 
 // A worker that is further behind reads all bans again, and misses the kicks in between.
 constexpr uint64_t kBanChangesKept = 4096;
-// With the longest names and keys, these two keep an answer near 1 MiB.
+// With the longest names and keys, these two keep an answer near 2 MiB.
 constexpr size_t kBansPerPage = 4096;
 constexpr size_t kBanChangesPerPage = 64;
 constexpr int kEndedBansDroppedAtOnce = 16;  // More than a change can add, so they never pile up.
@@ -60,18 +62,40 @@ kj::Promise<void> BanList::ban(BanContext call) {
   Announce(schema::BanChange::Kind::BAN, user, [until_ms](schema::BanChange::Builder change) {
     plain::Time::Write(EndOfBan(until_ms), change.initUntil());
   });
-  Drop(user);
-  ExpectOfBan(until_.size() < kBansMax,
+  bans_.Put(user, until_ms);
+  ExpectOfBan(bans_.until.size() <= kBansMax,
               absl::StrCat("at most ", kBansMax, " users can be banned at once: lift older bans"));
-  until_.Put(user, until_ms);
-  if (until_ms != kBanNeverEndsMs) ending_.Put({until_ms, user}, 0);
   return kj::READY_NOW;
 }
 
 kj::Promise<void> BanList::unban(UnbanContext call) {
   const std::string user = plain::Bytes::Read(call.getParams().getUser());
   Announce(schema::BanChange::Kind::UNBAN, user, [](schema::BanChange::Builder) {});
-  Drop(user);
+  bans_.Drop(user);
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> BanList::revoke(RevokeContext call) {
+  const std::string user = plain::Bytes::Read(call.getParams().getUser());
+  const std::string id = plain::Bytes::Read(call.getParams().getTokenId());
+  const absl::Duration duration = plain::Duration::Read(call.getParams().getDuration());
+  ExpectOfBan(!id.empty() && id.size() <= kTokenIdBytesMax && id.find(kBeforeTokenId) == id.npos,
+              absl::StrCat("expected the token's claim jti, one line of 1 to ", kTokenIdBytesMax,
+                           " bytes: a token without it cannot be revoked"));
+  ExpectOfBan(duration > absl::ZeroDuration(),
+              "expected a positive duration for which the token is still valid");
+  const std::string name = BanEntryName(user, id);
+  // A second revocation must not bring the token back sooner.
+  const int64_t until_ms = std::max(absl::ToUnixMillis(context().Now() + duration),
+                                    revoked_.until.Get(name).value_or(0));
+  Announce(schema::BanChange::Kind::REVOKE, user, [&](schema::BanChange::Builder change) {
+    change.setTokenId({id.c_str(), id.size()});
+    plain::Time::Write(EndOfBan(until_ms), change.initUntil());
+  });
+  revoked_.Put(name, until_ms);
+  ExpectOfBan(revoked_.until.size() <= kRevokedTokensMax,
+              absl::StrCat("at most ", kRevokedTokensMax,
+                           " tokens can be revoked at once: let tokens expire sooner"));
   return kj::READY_NOW;
 }
 
@@ -100,7 +124,7 @@ kj::Promise<void> BanList::disconnect(DisconnectContext call) {
 }
 
 kj::Promise<void> BanList::bannedUntil(BannedUntilContext call) {
-  const auto until_ms = until_.Get(plain::Bytes::Read(call.getParams().getUser()));
+  const auto until_ms = bans_.until.Get(plain::Bytes::Read(call.getParams().getUser()));
   auto out = call.getResults().initUntil();
   if (until_ms && EndOfBan(*until_ms) > context().Now())
     plain::Time::Write(EndOfBan(*until_ms), out.initSome());
@@ -112,16 +136,23 @@ kj::Promise<void> BanList::list(ListContext call) {
   const absl::Time now = context().Now();
   auto out = call.getResults();
   std::vector<std::pair<std::string, absl::Time>> page;
-  for (const auto& [user, until_ms] : until_.From(after)) {
-    if (user == after || EndOfBan(until_ms) <= now) continue;
+  const bool of_tokens = call.getParams().getRevoked();
+  for (const auto& [name, until_ms] : (of_tokens ? revoked_ : bans_).until.From(after)) {
+    if (name == after || EndOfBan(until_ms) <= now) continue;
     out.setMore(page.size() == kBansPerPage);
     if (out.getMore()) break;
-    page.emplace_back(user, EndOfBan(until_ms));
+    page.emplace_back(name, EndOfBan(until_ms));
   }
   auto bans = out.initBans(static_cast<unsigned>(page.size()));
   for (unsigned i = 0; i < bans.size(); ++i) {
-    bans[i].setUser({page[i].first.c_str(), page[i].first.size()});
-    plain::Time::Write(page[i].second, bans[i].initUntil());
+    const auto& [name, until] = page[i];
+    const std::string user = of_tokens ? name.substr(0, name.rfind(kBeforeTokenId)) : name;
+    bans[i].setUser({user.c_str(), user.size()});
+    if (of_tokens) {
+      const std::string id = name.substr(user.size() + 1);
+      bans[i].setTokenId({id.c_str(), id.size()});
+    }
+    plain::Time::Write(until, bans[i].initUntil());
   }
   WriteNewest(out.initNewest());
   return kj::READY_NOW;
@@ -163,7 +194,8 @@ void BanList::Announce(schema::BanChange::Kind kind, const std::string& user,
   changes_.Put(number, change);
   if (number > kBanChangesKept) changes_.Erase(number - kBanChangesKept);
   BanNewsTopic(context()).TellChanged();
-  DropEnded();
+  bans_.DropEnded(context().Now());
+  revoked_.DropEnded(context().Now());
 }
 
 void BanList::WriteNewest(schema::BanMark::Builder out) const {
@@ -180,17 +212,23 @@ bool BanList::Knows(schema::BanMark::Reader mark) const {
   return change && change->getMark().getNonce() == mark.getNonce();
 }
 
-void BanList::Drop(const std::string& user) {
-  if (const auto until_ms = until_.Get(user)) ending_.Erase({*until_ms, user});
-  until_.Erase(user);
+void BanList::Entries::Put(const std::string& name, int64_t until_ms) {
+  Drop(name);
+  until.Put(name, until_ms);
+  if (until_ms != kBanNeverEndsMs) ending.Put({until_ms, name}, 0);
 }
 
-// The end of a ban needs no change in the log, because each worker knows it from the start.
-void BanList::DropEnded() {
-  for (int i = 0; i < kEndedBansDroppedAtOnce && !ending_.empty(); ++i) {
-    const auto [until_ms, user] = (*ending_.begin()).key;
-    if (EndOfBan(until_ms) > context().Now()) return;
-    Drop(user);
+void BanList::Entries::Drop(const std::string& name) {
+  if (const auto until_ms = until.Get(name)) ending.Erase({*until_ms, name});
+  until.Erase(name);
+}
+
+// The end of an entry needs no change in the log, because each worker knows it from the start.
+void BanList::Entries::DropEnded(absl::Time now) {
+  for (int i = 0; i < kEndedBansDroppedAtOnce && !ending.empty(); ++i) {
+    const auto [until_ms, name] = (*ending.begin()).key;
+    if (EndOfBan(until_ms) > now) return;
+    Drop(name);
   }
 }
 

@@ -50,6 +50,14 @@ Task<std::optional<absl::Time>> Bans::BannedUntil(const std::string& user) const
   });
 }
 
+Task<void> Bans::Revoke(const std::string& user, const std::string& token_id,
+                        absl::Duration duration) const {
+  BanListCall<schema::BanList::RevokeParams> revoke(list_, "revoke", user);
+  revoke.params.setTokenId({token_id.c_str(), token_id.size()});
+  plain::Duration::Write(duration, revoke.params.initDuration());
+  return revoke.call.Send();
+}
+
 Task<void> Bans::Kick(const std::string& user, const std::vector<ActorId>& places) const {
   BanListCall<schema::BanList::KickParams> kick(list_, "kick", user);
   auto out = kick.params.initPlaces(static_cast<unsigned>(places.size()));

@@ -8,6 +8,8 @@
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/public_port/ban_list.h"
+#include "troupe/public_port/bans.h"
+#include "troupe/public_port/bans/entry_name.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/kj_time.h"
@@ -46,6 +48,11 @@ Refusal BanRefusal(const std::string& user, absl::Time until) {
                                               until == absl::InfiniteFuture() ? "" : end)};
 }
 
+std::string TokenIdOf(const User& user) {
+  const auto id = user.claims.find(kTokenIdClaim);
+  return id == user.claims.end() ? "" : id->second;
+}
+
 }  // namespace
 
 bool HasBanList(const ClusterState& map) {
@@ -58,13 +65,18 @@ bool HasBanList(const ClusterState& map) {
 class KnownBans::Waiter {
  public:
   Waiter(kj::PromiseFulfiller<Refusal>& of_promise, KnownBans& all, const std::string& user,
-         std::optional<uint64_t> at)
-      : fulfiller(of_promise), place(at), all_(all), entry_(all.waiters_.emplace(user, this)) {}
+         std::optional<uint64_t> at, std::string of_token = "")
+      : fulfiller(of_promise),
+        place(at),
+        token_id(std::move(of_token)),
+        all_(all),
+        entry_(all.waiters_.emplace(user, this)) {}
   ~Waiter() { all_.waiters_.erase(entry_); }
   KJ_DISALLOW_COPY(Waiter);
 
   kj::PromiseFulfiller<Refusal>& fulfiller;
   const std::optional<uint64_t> place;
+  const std::string token_id;
 
  private:
   KnownBans& all_;
@@ -80,19 +92,32 @@ kj::Promise<void> KnownBans::WhenLoaded() {
   return loading_.addBranch().exclusiveJoin(host_.timer().afterDelay(ToKj(kReadBansLimit)));
 }
 
-std::optional<Refusal> KnownBans::WhyShutOut(const std::string& user) const {
-  if (!loaded_ && !user.empty())
+std::optional<Refusal> KnownBans::WhyShutOut(const User& user) const {
+  if (!loaded_ && !user.name.empty())
     return Refusal{PublicReason::kUnchecked, "cannot check the list of bans now: try again"};
-  if (until_.empty()) return std::nullopt;
-  const auto ban = until_.find(user);
-  if (ban == until_.end() || ban->second <= ClusterClock::Of(host_).Now()) return std::nullopt;
-  return BanRefusal(user, ban->second);
+  return until_.empty() ? std::nullopt : WhyListed(user.name, TokenIdOf(user));
 }
 
-kj::Promise<Refusal> KnownBans::WhenDisconnected(const std::string& user) {
-  if (user.empty()) return kj::NEVER_DONE;
+std::optional<Refusal> KnownBans::WhyListed(const std::string& user,
+                                            const std::string& token_id) const {
+  const auto holds = [this](auto entry) {
+    return entry != until_.end() && entry->second > ClusterClock::Of(host_).Now();
+  };
+  if (const auto ban = until_.find(user); holds(ban)) return BanRefusal(user, ban->second);
+  if (!token_id.empty() && holds(until_.find(BanEntryName(user, token_id))))
+    return Refusal{PublicReason::kBadToken, "the token is not valid: it was revoked"};
+  return std::nullopt;
+}
+
+void KnownBans::EndIfListed(const std::string& user, Waiter& waiter) const {
+  if (waiter.place) return;
+  if (auto why = WhyListed(user, waiter.token_id)) waiter.fulfiller.fulfill(*std::move(why));
+}
+
+kj::Promise<Refusal> KnownBans::WhenDisconnected(const User& user) {
+  if (user.name.empty()) return kj::NEVER_DONE;
   if (auto why = WhyShutOut(user)) return *std::move(why);
-  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user, std::nullopt);
+  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user.name, std::nullopt, TokenIdOf(user));
 }
 
 kj::Promise<Refusal> KnownBans::WhenKicked(const std::string& user, Verb verb,
@@ -162,25 +187,26 @@ Task<void> KnownBans::Listen() {
 Task<void> KnownBans::ReadAll() {
   absl::flat_hash_map<std::string, absl::Time> until;
   std::optional<Mark> mark;
-  std::string last;
-  for (bool more = true; more;) {
-    auto request = BanListAt(origin_).listRequest();
-    request.setAfter({last.c_str(), last.size()});
-    kj::Promise<capnp::Response<schema::BanList::ListResults>> asked = request.send();
-    const auto page = co_await asked;
-    if (!mark) mark = {page.getNewest().getNumber(), page.getNewest().getNonce()};
-    for (const auto ban : page.getBans()) {
-      last = plain::Bytes::Read(ban.getUser());
-      until.emplace(last, plain::Time::Read(ban.getUntil()));
+  for (int list = 0; list < 2; ++list) {  // The bans, and then the revoked tokens.
+    std::string last;
+    for (bool more = true; more;) {
+      auto request = BanListAt(origin_).listRequest();
+      request.setAfter({last.c_str(), last.size()});
+      request.setRevoked(list == 1);
+      kj::Promise<capnp::Response<schema::BanList::ListResults>> asked = request.send();
+      const auto page = co_await asked;
+      if (!mark) mark = {page.getNewest().getNumber(), page.getNewest().getNonce()};
+      for (const auto ban : page.getBans()) {
+        last =
+            BanEntryName(plain::Bytes::Read(ban.getUser()), plain::Bytes::Read(ban.getTokenId()));
+        until.emplace(last, plain::Time::Read(ban.getUntil()));
+      }
+      more = page.getMore();
     }
-    more = page.getMore();
   }
   until_ = std::move(until);
   mark_ = mark;
-  for (const auto& [user, waiter] : waiters_) {
-    if (auto why = waiter->place ? std::nullopt : WhyShutOut(user))
-      waiter->fulfiller.fulfill(*std::move(why));
-  }
+  for (const auto& [user, waiter] : waiters_) EndIfListed(user, *waiter);
 }
 
 Task<void> KnownBans::ReadChanges() {
@@ -203,8 +229,11 @@ void KnownBans::Apply(schema::BanChange::Reader change) {
   mark_ = {change.getMark().getNumber(), change.getMark().getNonce()};
   switch (change.getKind()) {
     case schema::BanChange::Kind::BAN:
-      until_[user] = plain::Time::Read(change.getUntil());
-      if (const auto why = WhyShutOut(user)) End(user, std::nullopt, *why);
+    case schema::BanChange::Kind::REVOKE:
+      until_[BanEntryName(user, plain::Bytes::Read(change.getTokenId()))] =
+          plain::Time::Read(change.getUntil());
+      for (auto [at, end] = waiters_.equal_range(user); at != end; ++at)
+        EndIfListed(user, *at->second);
       break;
     case schema::BanChange::Kind::UNBAN:
       until_.erase(user);

@@ -17,6 +17,7 @@
 #include "troupe/permissions/rules.h"
 #include "troupe/public_port/ban_list.capnp.h"
 #include "troupe/public_port/limits/refusals.h"
+#include "troupe/public_port/users.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -39,12 +40,12 @@ class KnownBans {
   bool loaded() const { return loaded_; }
   kj::Promise<void> WhenLoaded();  // Or after some seconds.
 
-  // Refuses a banned user, and all users while it is not known who is banned. Anonymous users,
-  // whose name is empty, cannot be banned.
-  std::optional<Refusal> WhyShutOut(const std::string& user) const;
+  // Refuses a banned user, a revoked token, and all users while these are not known. Anonymous
+  // users, whose name is empty, cannot be banned.
+  std::optional<Refusal> WhyShutOut(const User& user) const;
 
-  // Resolves when the user is banned or disconnected, at once if WhyShutOut() says so.
-  kj::Promise<Refusal> WhenDisconnected(const std::string& user);
+  // Resolves when the user is disconnected, or as soon as WhyShutOut() says so.
+  kj::Promise<Refusal> WhenDisconnected(const User& user);
   // Resolves when the user is kicked from this topic (kRead) or actor (kJoin).
   kj::Promise<Refusal> WhenKicked(const std::string& user, Verb verb, const ActorId& place);
 
@@ -54,6 +55,8 @@ class KnownBans {
     uint64_t number = 0, nonce = 0;
   };
 
+  std::optional<Refusal> WhyListed(const std::string& user, const std::string& token_id) const;
+  void EndIfListed(const std::string& user, Waiter& waiter) const;
   Task<void> Follow();
   Task<void> Listen();
   Task<void> ReadAll();
@@ -65,7 +68,7 @@ class KnownBans {
   Host& host_;
   kj::Own<CallOrigin> origin_;
   const Hooks hooks_;
-  absl::flat_hash_map<std::string, absl::Time> until_;  // By user.
+  absl::flat_hash_map<std::string, absl::Time> until_;  // By BanEntryName().
   std::optional<Mark>
       mark_;  // The last change that `until_` has. Not set if it must be read again.
   std::multimap<std::string, Waiter*> waiters_;  // By user.

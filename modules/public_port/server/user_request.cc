@@ -96,7 +96,7 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
     co_return Refuse(*refusal);
   if (!user.ok()) co_return worker_.refusals.OfToken(user.error(), client());
   if (!worker_.bans.loaded() && !user_->is_anonymous()) co_await worker_.bans.WhenLoaded();
-  if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
+  if (auto refusal = worker_.bans.WhyShutOut(*user_)) co_return Refuse(*refusal);
 
   const auto type = worker_.users.TypeNamed(request_.path[1]);
   if (!type) co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1]));
@@ -145,7 +145,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
     if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   }
   // A client may hold its body back until its user is banned.
-  if (auto refusal = worker_.bans.WhyShutOut(user_->name)) co_return Refuse(*refusal);
+  if (auto refusal = worker_.bans.WhyShutOut(*user_)) co_return Refuse(*refusal);
   auto sent = wish_.verb == Verb::kCall
                   ? call.Send(worker_.host, worker_.calls, worker_.node,
                               ChargedAnswer(worker_, owner_, address_, *call.method))
@@ -162,7 +162,7 @@ Task<HttpReply> UserRequest::Stream() {
   if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
   // Before the rules are judged, so that no kick is missed while an actor is asked.
   auto thrown_out = worker_.bans.WhenKicked(user_->name, wish_.verb, {wish_.type, wish_.key})
-                        .exclusiveJoin(worker_.bans.WhenDisconnected(user_->name));
+                        .exclusiveJoin(worker_.bans.WhenDisconnected(*user_));
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());

@@ -129,7 +129,7 @@ Task<SharedUser> SocketTalk::FindUser(const std::string& token) {
   }
   const SharedUser user = found.value();
   if (!worker_.bans.loaded() && !user->is_anonymous()) co_await worker_.bans.WhenLoaded();
-  const auto refusal = worker_.bans.WhyShutOut(user->name);
+  const auto refusal = worker_.bans.WhyShutOut(*user);
   if (!refusal) co_return user;
   self_.Refuse(0, worker_.refusals.Refuse(*refusal, {user->name, self_.address}));
   co_return nullptr;
@@ -149,12 +149,6 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
   if (self_.resumable) self_.connection = message.connection;
   Welcome(user);
-  thrown_out_ = worker_.bans.WhenDisconnected(user->name)
-                    .then([this](Refusal&& why) {
-                      self_.Refuse(0, self_.Logged(why));
-                      standing_.LeaveAll();  // Without the grace time of a lost connection.
-                    })
-                    .eagerlyEvaluate(nullptr);
 }
 
 Task<void> SocketTalk::Renew(const SocketMessage& message) {
@@ -177,6 +171,13 @@ void SocketTalk::Welcome(SharedUser user) {
   self_.endpoint.Send({welcome.text()});
   self_.user = std::move(user);
   deadline_ = WatchExpiry().eagerlyEvaluate(nullptr);
+  // Each token of the socket has an id of its own, and only the newest one counts.
+  thrown_out_ = worker_.bans.WhenDisconnected(*self_.user)
+                    .then([this](Refusal&& why) {
+                      self_.Refuse(0, self_.Logged(why));
+                      standing_.LeaveAll();  // Without the grace time of a lost connection.
+                    })
+                    .eagerlyEvaluate(nullptr);
 }
 
 kj::Promise<void> SocketTalk::WatchExpiry() {

@@ -137,7 +137,9 @@ JwtKey SigningKeyOf(const JwtOptions& options) {
   const bool in_file = !options.secret_file.empty();
   const auto text = in_file ? ReadFile(options.secret_file) : options.secret;
   ExpectToSign(text.ok(), std::string(text.status().message()));
-  const auto keys = ParseJwtKeys(*text, in_file ? KeyForm::kSecretLines : KeyForm::kSecret);
+  const auto keys = options.secret_variable.empty()
+                        ? ParseJwtKeys(*text, in_file ? KeyForm::kSecretLines : KeyForm::kSecret)
+                        : KeysInVariable(options.secret_variable);
   ExpectToSign(keys.ok(), std::string(keys.status().message()));
   return keys->at(0);
 }

@@ -8,6 +8,7 @@
 #include <openssl/rsa.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 
 #include "absl/strings/ascii.h"
@@ -323,6 +324,15 @@ absl::StatusOr<JwtKeys> ParseJwtKeys(const std::string& text, KeyForm form) {
   return absl::InvalidArgumentError(absl::StrCat(
       "expected a JWKS or PEM with 1 to ", kJwtKeysMax, " public keys for signatures: RSA from ",
       kJwtRsaBitsMin, " bits, P-256, P-384, P-521, Ed25519 or Ed448"));
+}
+
+absl::StatusOr<JwtKeys> KeysInVariable(const std::string& name) {
+  const char* const secret = std::getenv(name.c_str());
+  auto keys = ParseJwtKeys(secret == nullptr ? "" : secret, KeyForm::kSecret);
+  if (keys.ok()) return keys;
+  return absl::InvalidArgumentError(
+      absl::StrCat("the environment variable ", name,
+                   " must have the secret that signs tokens: ", keys.status().message()));
 }
 
 }  // namespace troupe

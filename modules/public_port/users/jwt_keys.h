@@ -48,5 +48,7 @@ enum class KeyForm : uint8_t {
 };
 // Skips keys that are weak, of an unknown kind or not for signatures, but fails if none is left.
 absl::StatusOr<JwtKeys> ParseJwtKeys(const std::string& text, KeyForm form);
+// Returns the secret in the environment variable of this name.
+absl::StatusOr<JwtKeys> KeysInVariable(const std::string& name);
 
 }  // namespace troupe

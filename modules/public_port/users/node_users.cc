@@ -58,10 +58,12 @@ absl::Status NodeUsers::Load() {
 
 absl::Status NodeUsers::LoadKeys() {
   const JwtOptions& jwt = options_.jwt;
-  const int sources = !jwt.keys.empty() + !jwt.secret.empty() + !jwt.secret_file.empty();
+  const int sources = !jwt.keys.empty() + !jwt.secret.empty() + !jwt.secret_file.empty() +
+                      !jwt.secret_variable.empty();
   if (sources == 0) return absl::OkStatus();
   if (sources > 1) return absl::InvalidArgumentError("tokens need either keys or one secret");
   if (!jwt.secret.empty()) return SetIfGood(keys_, ParseJwtKeys(jwt.secret, KeyForm::kSecret));
+  if (!jwt.secret_variable.empty()) return SetIfGood(keys_, KeysInVariable(jwt.secret_variable));
   if (jwt.keys.find("://") == std::string::npos) {
     const KeyForm form = jwt.keys.empty() ? KeyForm::kSecretLines : KeyForm::kFile;
     return LoadFile("keys of users", jwt.keys + jwt.secret_file, [this, form](const auto& text) {

@@ -47,7 +47,7 @@ absl::Status ConfigureUsers(const Settings& settings, const Registry& registry,
   JwtOptions& jwt = options.jwt;
   // Keys from a setting replace those of the program, whatever their kind is.
   if (!settings.Text("public-jwt-keys").empty() || !settings.Text("public-jwt-secret-file").empty())
-    jwt.keys = jwt.secret = jwt.secret_file = "";
+    jwt.keys = jwt.secret = jwt.secret_file = jwt.secret_variable = "";
   take("public-rules", options.rules_file);
   take("public-jwt-keys", jwt.keys);
   take("public-jwt-secret-file", jwt.secret_file);

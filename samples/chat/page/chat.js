@@ -1,144 +1,324 @@
 // The page of the chat. It has no code for the death of a node: the client sees to that.
 import { SocketClient } from "./index.js";
+import { Outbox } from "./outbox.js";
 
+/** @typedef {import("./outbox.js").Post} WaitingPost */
+/** @typedef {{number: number, id: string, who: string, text: string}} Post */
+
+const ROOM_NAME = /^[\p{L}\p{M}\p{N}_][\p{L}\p{M}\p{N}_ -]{0,29}$/u;
+const SIGN_IN_MS = 15_000; // Somebody waits in front of the form.
+const RETRY_MS = 2_000;
+
+/** @type {(selector: string) => any} */
 const $ = (selector) => document.querySelector(selector);
-const nodes = ((await (await fetch("nodes.txt")).text()) || location.origin).split(",");
-const wordsOf = (error) => error.value?.why ?? error.message;
-const showError = (error) => ($("#error").textContent = wordsOf(error));
-const currentRoom = () => location.hash.slice(1) || "lobby";
-const postTimeout = 300_000; // A post waits so long for the network. No call may take longer.
+const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+const showError = (text = "") => ($("#error").textContent = text);
+/** @param {any} error */
+const mayPass = (error) => error.kind === "disconnected" || error.kind === "overloaded";
+/** @param {any} error @returns {string} */
+const wordsOf = (error) =>
+  error.value?.why ?? (mayPass(error) ? "The chat cannot be reached. Try again." : error.message);
 
+const listed = await fetch("nodes.txt").then(
+  (got) => (got.ok ? got.text() : ""),
+  () => "",
+);
+const nodes = (listed || location.origin).split(",");
+const outbox = new Outbox();
 let client = connect();
+let room = "";
+let visit = new AbortController(); // Ends when the user leaves the room.
+let followsEnd = true; // False while the user reads older posts.
+/** @type {SocketClient | undefined} */
+let sender; // The client with which sendAll() is at work.
+
+// ---- The session
 
 function connect() {
-  return new SocketClient(nodes, {
+  const own = new SocketClient(nodes, {
     token: sessionStorage.token, // Without one, the rules allow only to sign in.
+    timeout: Infinity, // Rooms and posts wait for as long as an outage lasts.
     onState(state, error) {
-      const at = `${client.user} at ${client.node}`;
-      $("#status").textContent = state === "open" && client.user ? at : "";
+      if (own !== client) return;
+      $("#status").textContent = state === "open" && own.user ? `${own.user} at ${own.node}` : "";
       $("#offline").hidden = state !== "connecting";
       if (state !== "closed") return;
-      if (error && error.status !== 401) return showError(error);
-      signOut(); // The user has asked for that, or the token has expired.
+      if (sessionStorage.token) endSession();
+      if (error?.status !== 401) return showError(wordsOf(error));
+      // The token has expired, or another tab has signed out.
+      const kept =
+        outbox.posts.length > 0 || outbox.draft ? ", and what you have written is kept" : "";
+      showError(`Your session has ended. Sign in again as ${outbox.user}${kept}.`);
     },
   });
+  return own;
 }
 
 // Does not reload the page, because the node that has served it may have died since.
-function signOut() {
-  sessionStorage.clear();
-  for (const list of ["#posts", "#waiting", "#users"]) $(list).replaceChildren();
+function endSession() {
+  sessionStorage.removeItem("token");
+  visit.abort();
+  client.close();
   client = connect();
-  showPage("login");
+  for (const part of ["#posts", "#waiting", "#users"]) $(part).replaceChildren();
+  $("#say").reset();
+  showLogin();
 }
 
+// Makes the token worthless, also for other tabs. A reload goes on with that.
+/** @param {string} user @param {string} token */
+async function revoke(user, token) {
+  sessionStorage.revoking = JSON.stringify([user, token]);
+  $("#leaving").hidden = false;
+  const own = new SocketClient(nodes, { token, timeout: Infinity });
+  for (;;) {
+    const error = await own
+      .actor("Login", user)
+      .signOut()
+      .then(
+        () => null,
+        (error) => error,
+      );
+    // The node may close the socket for the revoked token before it answers.
+    if (!error || (error.cause ?? error).status === 401) break;
+    if (!mayPass(error) || own.state === "closed") {
+      showError("The chat could not end your session. Other tabs may still be signed in.");
+      break;
+    }
+    await pause();
+  }
+  own.close();
+  sessionStorage.removeItem("revoking");
+  $("#leaving").hidden = true;
+}
+
+function showLogin() {
+  $("#chat").hidden = true;
+  $("#login").hidden = false;
+  $("#login").user.value = outbox.user;
+}
+
+function showChat() {
+  $("#login").hidden = true;
+  $("#chat").hidden = false;
+  $("#say").text.value = outbox.draft;
+  enterRoom();
+  sendAll();
+}
+
+// ---- Posts
+
 // append() takes strings as text, never as HTML, so nobody can post a script.
+/** @param {string} tag @param {...(string | Node)} children */
 function element(tag, ...children) {
   const made = document.createElement(tag);
   made.append(...children);
   return made;
 }
 
-function onSubmit(form, work) {
-  form.onsubmit = (event) => {
-    event.preventDefault();
-    $("#error").textContent = "";
-    work(Object.fromEntries(new FormData(form))).catch(showError);
-    form.reset();
+/** @param {Post} post */
+function showPost({ id, who, text }) {
+  const item = $("#posts").appendChild(element("li", element("b", who), element("span", text)));
+  item.classList.toggle("mine", who === outbox.user);
+  if (who !== outbox.user) return;
+  outbox.remove(id);
+  showWaiting();
+}
+
+/** @param {WaitingPost} post */
+function itemOf(post) {
+  const where = post.room === room ? "" : ` (# ${post.room})`;
+  const note = post.refusal ? `Not sent${where}: ${post.refusal}` : `waiting…${where}`;
+  const item = element("li", element("span", post.text), element("small", note));
+  if (!post.refusal) return item;
+  const [again, discard] = [element("button", "Send again"), element("button", "Discard")];
+  again.onclick = () => {
+    delete post.refusal;
+    outbox.save();
+    sendAll();
   };
-}
-
-function showPage(id) {
-  for (const page of [$("#login"), $("#chat")]) page.hidden = page.id !== id;
-}
-
-function append(list, who, ...content) {
-  const log = $("#log");
-  const atEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 40;
-  const item = list.appendChild(element("li", element("b", who), ...content));
-  item.classList.toggle("mine", who === client.user);
-  if (atEnd) log.scrollTop = log.scrollHeight;
+  discard.onclick = () => {
+    outbox.remove(post.id);
+    showWaiting();
+  };
+  item.append(again, " ", discard);
+  item.className = "failed";
   return item;
 }
 
-function showPost({ who, text }) {
-  append($("#posts"), who, element("span", text));
+function showWaiting() {
+  $("#waiting").replaceChildren(...outbox.posts.map(itemOf));
 }
 
-// Shows a post at once, and marks it as waiting until it comes back from the room.
-async function say(room, text) {
-  const note = element("small", "waiting…");
-  const item = append($("#waiting"), "", element("span", text), note);
-  Object.assign(item.dataset, { room, text });
-  $("#log").scrollTop = $("#log").scrollHeight;
-  try {
-    await client.actor("Room", room).say({ text }, { timeout: postTimeout });
-    setTimeout(() => item.remove(), 2_000); // In case the page has missed the room's message.
-  } catch (error) {
-    const mayHaveRun = error.kind === "disconnected";
-    note.textContent = mayHaveRun ? "perhaps not sent" : `not sent: ${wordsOf(error)}`;
-    item.className = "failed";
-    delete item.dataset.text;
+// Sends one post at a time, which keeps their order. If the outcome of a call is unknown, the post is
+// sent again, and the room knows it by its id.
+async function sendAll() {
+  showWaiting();
+  if (sender === client) return;
+  const own = (sender = client);
+  for (let post; (post = outbox.posts.find(({ refusal }) => !refusal)); showWaiting()) {
+    const { id, text } = post;
+    const error = await own
+      .actor("Room", post.room)
+      .say({ text, id })
+      .then(
+        () => null,
+        (error) => error,
+      );
+    if (own.state === "closed") return;
+    if (!error) outbox.remove(id);
+    else if (!mayPass(error)) post.refusal = wordsOf(error);
+    else await pause();
+    if (own !== client) return;
+    outbox.save();
   }
+  sender = undefined;
 }
 
-function onPosted(room, post) {
-  const isIt = ({ dataset }) => dataset.room === room && dataset.text === post.text;
-  if (post.who === client.user) [...$("#waiting").children].find(isIt)?.remove();
-  showPost(post);
-}
+// ---- Rooms
 
+/** @param {Set<string>} users */
 function showUsers(users) {
   $("#users").replaceChildren(...[...users].sort().map((user) => element("li", user)));
 }
 
-// Shows a room until `left` resolves. Begins again if the page falls too far behind the topic.
-async function follow(room, left) {
+// Shows a room until `signal` aborts, or the page has fallen too far behind the topic.
+/** @param {string} name @param {AbortSignal} signal */
+async function follow(name, signal) {
   // Subscribe first and look second, so that nothing happens unseen in between.
-  const events = await client.subscribe("RoomEvents", room);
-  left.then(() => events.close());
-  const { view } = await client.actor("Room", room).look();
-  const users = new Set(view.users);
-  const seen = view.posts.at(-1)?.number ?? 0;
-  $("#room").textContent = `# ${room}`;
-  $("#posts").replaceChildren();
-  view.posts.forEach(showPost);
-  showUsers(users);
-  for await (const { method, params } of events) {
-    if (method === "missed") return follow(room, left);
-    if (method === "posted" && params.post.number > seen) onPosted(room, params.post);
-    if (method === "joined") users.add(params.user);
-    if (method === "left") users.delete(params.user);
-    if (method !== "posted") showUsers(users);
+  const events = await client.subscribe("RoomEvents", name, { signal });
+  try {
+    await client.join("Room", name, { signal });
+    const { view } = await client.actor("Room", name).look({}, { signal });
+    signal.throwIfAborted();
+    const users = new Set(view.users);
+    const seen = view.posts.at(-1)?.number ?? 0;
+    $("#about").textContent = "A room keeps only its last 100 posts.";
+    $("#posts").replaceChildren();
+    view.posts.forEach(showPost);
+    showUsers(users);
+    for await (const { method, params } of /** @type {AsyncIterable<any>} */ (events)) {
+      if (method === "missed" || signal.aborted) return;
+      if (method === "posted" && params.post.number > seen) showPost(params.post);
+      if (method === "joined") users.add(params.user);
+      if (method === "left") users.delete(params.user);
+      if (method !== "posted") showUsers(users);
+    }
+  } finally {
+    events.close();
   }
 }
 
-async function visit(room, left) {
+function roomInAddress() {
+  try {
+    const name = decodeURIComponent(location.hash.slice(1)).normalize() || "lobby";
+    if (ROOM_NAME.test(name)) return name;
+  } catch {
+    // A stray % makes no name either.
+  }
+  showError("The name of a room has up to 30 letters, digits, blanks and dashes.");
+  history.replaceState(null, "", `#${room || "lobby"}`);
+  return room || "lobby";
+}
+
+// The header and the target of new posts change together, whether or not a node answers.
+async function enterRoom() {
+  visit.abort();
+  const { signal } = (visit = new AbortController());
+  room = roomInAddress();
+  followsEnd = true;
   for (const link of document.links) link.classList.toggle("current", link.hash === `#${room}`);
-  for (const item of $("#waiting").children) item.hidden = item.dataset.room !== room;
-  const presence = await client.join("Room", room);
-  left.then(() => presence.leave());
-  await follow(room, left);
-}
-
-async function chat() {
-  showPage("chat");
-  const own = client;
-  while (own.state !== "closed") {
-    const left = new Promise((resolve) => (window.onhashchange = resolve));
-    await visit(currentRoom(), left).catch((error) => own === client && showError(error));
-    await left;
+  $("#room").textContent = `# ${room}`;
+  $("#about").textContent = "Opening the room…";
+  for (const list of ["#posts", "#users"]) $(list).replaceChildren();
+  showWaiting();
+  while (!signal.aborted && client.state !== "closed") {
+    await follow(room, signal).catch((error) => {
+      if (!signal.aborted && !mayPass(error)) $("#about").textContent = wordsOf(error);
+      return pause();
+    });
   }
 }
 
-onSubmit($("#login"), async ({ user, password }) => {
-  const { token } = await client.actor("Login", user.trim().toLowerCase()).signIn({ password });
-  client.setToken((sessionStorage.token = token));
-  if ($("#chat").hidden) await chat();
-});
-onSubmit($("#say"), ({ text }) => say(currentRoom(), text));
-onSubmit($("#go"), async ({ room }) => (location.hash = room));
-$("#logout").onclick = () => client.close();
+// ---- What the user does
 
-if (sessionStorage.token) chat();
-else showPage("login");
+/** @param {string} selector @param {(form: any) => unknown} work */
+function onSubmit(selector, work) {
+  $(selector).onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    showError();
+    work(event.target);
+  };
+}
+
+onSubmit("#login", async (form) => {
+  const user = form.user.value.trim().toLowerCase();
+  const button = form.querySelector("button");
+  button.disabled = true;
+  try {
+    const params = { password: form.password.value };
+    const { token } = await client.actor("Login", user).signIn(params, { timeout: SIGN_IN_MS });
+    client.setToken((sessionStorage.token = token));
+    outbox.giveTo(user);
+    showChat();
+  } catch (error) {
+    showError(wordsOf(error));
+    form.password.focus();
+  }
+  form.password.value = "";
+  button.disabled = false;
+});
+
+onSubmit("#say", (form) => {
+  const text = form.text.value.trim();
+  form.text.value = outbox.draft = "";
+  if (!text) return outbox.save();
+  outbox.add(room, text);
+  followsEnd = true;
+  sendAll();
+});
+
+$("#say").text.oninput = () => {
+  outbox.draft = $("#say").text.value;
+  outbox.save();
+};
+
+onSubmit("#go", (form) => {
+  location.hash = encodeURIComponent(form.room.value.trim().replace(/^#\s*/, ""));
+  form.reset();
+});
+
+window.onhashchange = () => {
+  showError();
+  if (sessionStorage.token) enterRoom();
+};
+
+$("#logout").onclick = () => {
+  if (outbox.posts.length > 0 && !confirm("Sign out, and discard the posts that are not sent yet?"))
+    return;
+  showError();
+  revoke(outbox.user, sessionStorage.token);
+  outbox.giveTo("");
+  endSession();
+};
+
+// The newest post stays in view when posts come, and when a phone's keyboard shrinks the page.
+const log = $("#log");
+let scrolledTo = 0;
+log.onscroll = () => {
+  if (log.scrollHeight - log.scrollTop - log.clientHeight < 40) followsEnd = true;
+  else if (log.scrollTop < scrolledTo) followsEnd = false;
+  scrolledTo = log.scrollTop;
+};
+const resizes = new ResizeObserver(() => {
+  if (!followsEnd) return;
+  log.scrollTop = log.scrollHeight;
+  scrolledTo = log.scrollTop;
+});
+for (const part of [log, $("#posts"), $("#waiting")]) resizes.observe(part);
+
+if (sessionStorage.revoking)
+  revoke(.../** @type {[string, string]} */ (JSON.parse(sessionStorage.revoking)));
+if (!sessionStorage.token) showLogin();
+else if (outbox.user) showChat();
+else endSession(); // The tab does not know whose token it has.

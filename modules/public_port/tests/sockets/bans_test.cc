@@ -114,6 +114,51 @@ TEST_P(BansTest, ABanEndsSocketsStreamsAndPresencesAtOnceOnAllNodes) {
   ExpectEverywhere("ann", "200");
 }
 
+TEST_P(BansTest, ARevokedTokenEndsItsOwnSessionOnlyAndStaysRefused) {
+  StartWithBans();
+  const auto token = [this](const char* user, const char* id) {
+    const absl::Time now = cluster_->world().machine("phone").control().clock().WallNow();
+    return SignToken({user, {{"jti", id}}, now + absl::Hours(1)}, options_.users.jwt);
+  };
+  const auto call = [this](const std::string& with, const char* node) {
+    return Connect(node).Ask(Post("/actors/Stall/x/add", "{}", As(with)));
+  };
+  const std::string laptop = token("ann", "laptop"), phone = token("ann", "phone");
+  // Each socket changes its token, after which the first one no longer counts.
+  SocketPeer ended = Open("a"), kept = Open("b");
+  EXPECT_THAT(ended.Ask("{'type':'hello','token':'", phone, "'}"), HasSubstr("welcome"));
+  EXPECT_THAT(ended.Ask("{'type':'token','token':'", laptop, "'}"), HasSubstr("welcome"));
+  EXPECT_THAT(kept.Ask("{'type':'hello','token':'", laptop, "'}"), HasSubstr("welcome"));
+  EXPECT_THAT(kept.Ask("{'type':'token','token':'", phone, "'}"), HasSubstr("welcome"));
+  Enter(kept);
+  PublicPeer events = Connect("c");
+  EXPECT_THAT(events.Ask(Get("/topics/Crier/hall", As(laptop))), HasSubstr(" 200 "));
+
+  cluster_->Await(bans().Revoke("ann", "laptop", absl::Hours(2)));
+  cluster_->Await(bans().Revoke("ann", "laptop", absl::Milliseconds(1)));  // Shortens nothing.
+  cluster_->Run(kAtOnce);
+  Say("hall", "secret");
+  EXPECT_THAT(kept.Hear(), HasSubstr("secret"));
+  EXPECT_THAT(ended.Hear(), AllOf(HasSubstr("'status':401"), HasSubstr("it was revoked")));
+  EXPECT_THAT(events.ReadUntil("revoked"),
+              AllOf(HasSubstr("troupe-end"), Not(HasSubstr("secret"))));
+  EXPECT_THAT(Open().Ask("{'type':'hello','token':'", laptop, "'}"), HasSubstr("it was revoked"));
+  EXPECT_EQ(cluster_->Await(bans().BannedUntil("ann")), std::nullopt);
+
+  cluster_->Kill("c");  // It then reads the whole list, and not its changes.
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Restart("c");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  for (const char* node : {"a", "a", "b", "b", "c", "c"}) {
+    EXPECT_THAT(call(laptop, node), StartsWith("HTTP/1.1 401")) << node;
+    EXPECT_THAT(call(phone, node), StartsWith("HTTP/1.1 200")) << node;
+    EXPECT_THAT(call(token("eve", "laptop"), node), StartsWith("HTTP/1.1 200")) << node;
+  }
+  EXPECT_ANY_THROW(cluster_->Await(bans().Revoke("ann", "", absl::Hours(1))));
+  EXPECT_ANY_THROW(cluster_->Await(bans().Revoke("ann", "phone", absl::ZeroDuration())));
+  ExpectEverywhere("ann", "200");
+}
+
 TEST_P(BansTest, ABanEndsByItselfOrWhenItIsLifted) {
   StartWithBans();
   cluster_->Await(bans().Ban("ann", absl::Seconds(3)));
