@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/compute/blob.h"
 #include "troupe/compute/task_function.h"
 #include "troupe/runtime/task.h"
 
@@ -81,6 +82,13 @@ struct BagStatus {
   std::vector<std::string> set_aside;
 };
 
+// When the input of a task that is added again counts as the one that the task has.
+enum class SameInput : uint8_t {
+  kAny = 0,    // Always. For inputs that differ after a restart, such as structs with a new Blob.
+  kBytes = 1,  // If it has the same bytes.
+  kBlob = 2,   // If it is a Blob with the same contents.
+};
+
 class Bag {
  public:
   Bag(Client& client, std::string name) : client_(&client), name_(std::move(name)) {}  // No I/O.
@@ -90,14 +98,18 @@ class Bag {
   Task<void> Open(BagOptions options = BagOptions()) const;
 
   // Adds one task for each input, with the numbers `first`, `first` + 1, and so on. Numbers may
-  // have gaps. If a number exists already, its task stays as it is, even if the input differs.
-  Task<void> Add(uint64_t first, std::vector<std::string> inputs) const;
+  // have gaps. If a number exists already, its task stays as it is. Rejects with FAILED if that
+  // task has another input, because its result would be mistaken for that of the new one.
+  Task<void> Add(uint64_t first, std::vector<std::string> inputs,
+                 SameInput same = SameInput::kBytes) const;
   template <PlainData In>
-  Task<void> Add(uint64_t first, const std::vector<In>& inputs) const {
+  Task<void> Add(uint64_t first, const std::vector<In>& inputs,
+                 SameInput same = std::is_same_v<In, Blob> ? SameInput::kBlob
+                                                           : SameInput::kBytes) const {
     std::vector<std::string> bytes;
     bytes.reserve(inputs.size());
-    for (const In& input : inputs) bytes.push_back(ToBytes(input));
-    return Add(first, std::move(bytes));
+    for (const In& input : inputs) bytes.push_back(BytesOfInput(input));
+    return Add(first, std::move(bytes), same);
   }
 
   // The bag keeps a list of its ended tasks, in the order in which they have ended. Next() returns
@@ -129,6 +141,24 @@ class Bag {
   const std::string& name() const { return name_; }
 
  private:
+  // The padding of a struct has arbitrary bytes, which would make equal inputs differ.
+  template <typename In>
+  static std::string BytesOfInput(const In& input) {
+    std::string bytes = ToBytes(input);
+#if __has_builtin(__builtin_clear_padding)
+    using Element = std::remove_const_t<ElementOf<const In>>;
+    if constexpr (std::is_class_v<Element> && !std::has_unique_object_representations_v<Element>) {
+      for (size_t at = 0; at < bytes.size(); at += sizeof(Element)) {
+        alignas(Element) char element[sizeof(Element)];
+        bytes.copy(element, sizeof element, at);
+        __builtin_clear_padding(reinterpret_cast<Element*>(element));
+        bytes.replace(at, sizeof element, element, sizeof element);
+      }
+    }
+#endif
+    return bytes;
+  }
+
   template <typename Result>
   static Task<std::vector<Result>> Collect(Bag bag, Task<void> adding, uint64_t first,
                                            uint64_t count) {

@@ -18,7 +18,8 @@ interface TaskBag $Troupe.actor(state = "TaskBagState") {
   open @0 (id :UInt64, options :Data) -> (refusal :Text);
   # `options` is a packed BagSettings. `id` is random and not 0. It tells this bag from earlier bags
   # of the same name.
-  add @1 (first :UInt64, inputs :List(Data) $Troupe.reader) -> (refusal :Text);
+  add @1 (first :UInt64, inputs :List(Data) $Troupe.reader, same :UInt8) -> (refusal :Text);
+  # `same` is a SameInput (bag.h). The bag refuses an input that differs from that of a known task.
   next @2 (cursor :UInt64, watcher :BagWatcher) -> BagEnds;
   # Returns ended tasks in the order of their ends. If the caller has to wait, the bag calls
   # `watcher` once, when the next task ends. A failover may lose this call.
@@ -125,6 +126,7 @@ struct BagTask {
   error @2 :Data;
   queued @3 :UInt64;
   end @4 :BagEnd;
+  inputSum @5 :UInt64;
   struct Run {
     worker @0 :Data;
     volunteer @1 :Bool;

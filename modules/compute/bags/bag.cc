@@ -46,15 +46,16 @@ Task<void> OpenBag(BagRef bag, uint64_t id, BagOptions options) {
 }
 
 Task<std::string> AddBatchToBag(const BagRef& bag, uint64_t first,
-                                std::span<const std::string> inputs) {
+                                std::span<const std::string> inputs, SameInput same) {
   return bag.AddWith([&](compute::TaskBag::AddParams::Builder out) {
     out.setFirst(first);
+    out.setSame(static_cast<uint8_t>(same));
     auto list = out.initInputs(inputs.size());
     for (unsigned i = 0; i < inputs.size(); ++i) list.set(i, DataOfView(inputs[i]));
   });
 }
 
-Task<void> AddToBag(BagRef bag, uint64_t first, std::vector<std::string> inputs) {
+Task<void> AddToBag(BagRef bag, uint64_t first, std::vector<std::string> inputs, SameInput same) {
   // All inputs are checked first, so that a wrong one adds no task at all.
   for (size_t i = 0; i < inputs.size(); ++i) {
     ThrowIfBagRefused(bag, WhyWrongInput(first + i, inputs[i]));
@@ -62,7 +63,8 @@ Task<void> AddToBag(BagRef bag, uint64_t first, std::vector<std::string> inputs)
   for (size_t from = 0, until = 0; from < inputs.size(); from = until) {
     const size_t end = std::min(inputs.size(), from + kBagBatchTasks);
     for (size_t bytes = 0; until < end && bytes < kBagBatchBytes;) bytes += inputs[until++].size();
-    auto adding = AddBatchToBag(bag, first + from, std::span(inputs).subspan(from, until - from));
+    auto adding =
+        AddBatchToBag(bag, first + from, std::span(inputs).subspan(from, until - from), same);
     const std::string refusal = co_await adding;
     ThrowIfBagRefused(bag, refusal);
   }
@@ -151,8 +153,8 @@ Task<void> Bag::Open(BagOptions options) const {
                  std::move(options));
 }
 
-Task<void> Bag::Add(uint64_t first, std::vector<std::string> inputs) const {
-  return AddToBag(client_->Get<compute::TaskBag>(name_), first, std::move(inputs));
+Task<void> Bag::Add(uint64_t first, std::vector<std::string> inputs, SameInput same) const {
+  return AddToBag(client_->Get<compute::TaskBag>(name_), first, std::move(inputs), same);
 }
 
 Task<std::vector<TaskEnd>> Bag::Next(uint64_t cursor) const {

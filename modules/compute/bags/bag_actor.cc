@@ -75,12 +75,13 @@ class TaskBagActor final : public compute::TaskBag::Actor, public WithWatches {
     co_return "";
   }
 
-  Task<std::string> Add(uint64_t first, capnp::List<capnp::Data>::Reader inputs) override {
+  Task<std::string> Add(uint64_t first, capnp::List<capnp::Data>::Reader inputs,
+                        uint8_t same) override {
     if (!book_) co_return kBagNotOpen;
     if (inputs.size() > kBagBatchTasks) co_return "one call adds too many tasks";
     std::vector<std::string_view> views;
     for (auto input : inputs) views.push_back(ViewOfData(input));
-    std::string refusal = book_->Add(first, views);
+    std::string refusal = book_->Add(first, views, static_cast<SameInput>(same));
     AfterTurn();
     co_return refusal;
   }

@@ -110,16 +110,33 @@ std::string WhyWrongInput(uint64_t number, std::string_view input) {
                       input.size(), ": put large data into a blob");
 }
 
-std::string BagBook::Add(uint64_t first, std::span<const std::string_view> inputs) {
+std::string BagBook::WhyOtherInput(uint64_t first, std::span<const std::string_view> inputs,
+                                   SameInput same) const {
+  if (same == SameInput::kAny) return "";
+  for (auto task = tables_.tasks.From(first); task && task->first - first < inputs.size();
+       task = tables_.tasks.From(task->first + 1)) {
+    const uint64_t known = task->second.SumOfInput();
+    if (known == 0 || known == SumOfTaskInput(inputs[task->first - first], same)) continue;
+    return absl::StrCat("task ", task->first,
+                        " exists with another input: give new inputs new numbers, as in "
+                        "Map(inputs, first), or erase the bag");
+  }
+  return "";
+}
+
+std::string BagBook::Add(uint64_t first, std::span<const std::string_view> inputs, SameInput same) {
   for (size_t i = 0; i < inputs.size(); ++i) {
     if (std::string why = WhyWrongInput(first + i, inputs[i]); !why.empty()) return why;
   }
+  if (std::string why = WhyOtherInput(first, inputs, same); !why.empty()) return why;
   const uint64_t end = first + inputs.size();
   for (uint64_t from = first; from < end;) {  // Adds the tasks up to the next one that exists.
     const auto existing = tables_.tasks.From(from);
     const uint64_t until = existing ? std::min(existing->first, end) : end;
     for (uint64_t number = from; number < until; ++number) {
-      tables_.tasks.Put(number, {std::string(inputs[number - first])});
+      TaskRecord record{std::string(inputs[number - first])};
+      if (same == SameInput::kBlob) record.input_sum = SumOfTaskInput(record.input, same);
+      tables_.tasks.Put(number, record);
     }
     if (until > from) {
       tables_.fresh.Put(until - 1, from);
@@ -291,7 +308,7 @@ void BagBook::EndTask(uint64_t number, const TaskRecord& record, TaskEnd end) {
   } else if (options_.votes > 1) {
     StrikeLosers(record);
   }
-  tables_.tasks.Put(number, {.end = std::move(end)});
+  tables_.tasks.Put(number, {.end = std::move(end), .input_sum = record.SumOfInput()});
 }
 
 // Gives strikes to the volunteers whose outcome differs from the accepted result, which is in the

@@ -48,7 +48,7 @@ class BagBook {
 
   // Adds one task for each input, numbered from `first` on. Returns an error message if the
   // arguments are invalid, else an empty text.
-  std::string Add(uint64_t first, std::span<const std::string_view> inputs);
+  std::string Add(uint64_t first, std::span<const std::string_view> inputs, SameInput same);
   // Cancels tasks from `first` on. Returns with how many of the `count` numbers this turn has
   // dealt.
   uint64_t Cancel(uint64_t first, uint64_t count);
@@ -67,6 +67,9 @@ class BagBook {
 
  private:
   using Worker = LeaseList::Worker;
+
+  std::string WhyOtherInput(uint64_t first, std::span<const std::string_view> inputs,
+                            SameInput same) const;
 
   // ---- Workers and their results
   std::string WhyRefused(const WorkerReport& report);

@@ -202,10 +202,11 @@ void UnpackValue(std::string_view bytes, BagOptions& out) {
 }
 
 std::string PackValue(const TaskRecord& record) {
-  if (!record.end && record.runs.empty() && record.queued == 0) {
+  if (!record.end && record.runs.empty() && record.queued == 0 && record.input_sum == 0) {
     return kOnlyInput + record.input;
   }
   return PackStruct<compute::BagTask>([&](compute::BagTask::Builder out) {
+    out.setInputSum(record.input_sum);
     if (record.end) return WriteTaskEnd(*record.end, out.initEnd());
     out.setInput(DataOfView(record.input));
     auto runs = out.initRuns(record.runs.size());
@@ -232,6 +233,7 @@ void UnpackValue(std::string_view bytes, TaskRecord& out) {
                           static_cast<RunOutcome::Kind>(run.getKind()),
                           CopyOfData(run.getDigest())});
     }
+    out.input_sum = in.getInputSum();
     if (in.hasEnd()) out.end = ReadTaskEnd(in.getEnd());
   });
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/blobs/blob_sums.h"
 
 namespace troupe {
 namespace {
@@ -59,6 +60,13 @@ bool VotesAreUsedUp(const TaskRecord& record, const BagOptions& options, TriedBy
 }
 
 }  // namespace
+
+uint64_t SumOfTaskInput(std::string_view input, SameInput same) {
+  if (same == SameInput::kBlob && input.size() == sizeof(Blob)) {
+    input = input.substr(offsetof(Blob, size), offsetof(Blob, home) - offsetof(Blob, size));
+  }
+  return HashBlobBytes(std::as_bytes(std::span(input))) | 1;
+}
 
 std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOutcome outcome,
                               const BagOptions& options) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "troupe/compute/bag.h"
@@ -24,13 +25,22 @@ struct PastRun {
   std::string digest;
 };
 
+// Never returns 0.
+uint64_t SumOfTaskInput(std::string_view input, SameInput same);
+
 struct TaskRecord {
+  // Returns 0 for a task that has ended under 1.0.0-rc.1, which kept no sum.
+  uint64_t SumOfInput() const {
+    return input_sum != 0 || end ? input_sum : SumOfTaskInput(input, SameInput::kBytes);
+  }
+
   std::string input = "";
   std::vector<PastRun> runs = {};
   std::string error = "";  // Of the last run that threw or crashed.
   uint64_t queued = 0;     // The task's key in BagTables::again, or 0.
-  // The final outcome of the task. Once it is set, all other fields are empty.
+  // The final outcome of the task. Once it is set, the fields above are empty.
   std::optional<TaskEnd> end = std::nullopt;
+  uint64_t input_sum = 0;  // 0 as long as it follows from the bytes of `input`.
 };
 
 // Adds a finished run to the record. If this run settles the task, returns the task's final

@@ -37,7 +37,8 @@ Task<void> JobBag::Open(const BagOptions& options) {
 
 Task<void> JobBag::Add(TaskName first, size_t count, const Order& order) {
   return Patiently(timer_, [this, first, count, order] {
-    return bag_.Add(first.Number(), std::vector(count, order));
+    // A driver that has started again has stored its lists in new blobs.
+    return bag_.Add(first.Number(), std::vector(count, order), SameInput::kAny);
   });
 }
 

@@ -87,6 +87,8 @@ int Program::Run(int argc, char** argv) {
   // would be lost.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   if (ProcessHost::HasNode()) RunAsRank(*functions_);
+  // These belong to the compiler wrappers. The node would refuse them as unknown settings.
+  for (const char* name : {"TROUPE_CC", "TROUPE_CXX", "TROUPE_FC", "TROUPE_MPI"}) ::unsetenv(name);
   for (auto& [name, code] : functions_->teams) {
     if (code.function) code.command = OwnArguments();
   }

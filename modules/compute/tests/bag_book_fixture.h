@@ -41,8 +41,9 @@ class BagBookTest : public ::testing::Test {
     book_.emplace(tables_, options, now_);
     Add(0, tasks);
   }
-  std::string Add(uint64_t first, size_t count, std::string_view input = "in") {
-    return book_->Add(first, std::vector<std::string_view>(count, input));
+  std::string Add(uint64_t first, size_t count, std::string_view input = "in",
+                  SameInput same = SameInput::kBytes) {
+    return book_->Add(first, std::vector<std::string_view>(count, input), same);
   }
   void FailOver() { book_.emplace(tables_, BagOptions(book_->options()), now_); }
 

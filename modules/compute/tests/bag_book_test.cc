@@ -11,14 +11,36 @@ namespace {
 TEST_F(BagBookTest, AddsEachNumberOnce) {
   Open({}, 2);
   Add(5, 1);
-  Add(1, 6, "other");
+  Add(1, 6, "other", SameInput::kAny);
   EXPECT_THAT(Ask("a", 10), ElementsAre(0, 1, 2, 3, 4, 5, 6));
   EXPECT_EQ(orders_.tasks[4].input, "other");
   EXPECT_EQ(orders_.tasks[5].input, "in");
   Finish("a", 0, "r");
-  Add(0, 7);
+  EXPECT_EQ(Add(0, 7, "in", SameInput::kAny), "");
   EXPECT_THAT(Ask("b", 10), IsEmpty());
   EXPECT_EQ(head_.tasks, 7);
+}
+
+TEST_F(BagBookTest, RefusesAKnownNumberWithAnotherInput) {
+  Open({}, 2);
+  Ask("a", 1);
+  Finish("a", 0, "r");
+  EXPECT_THAT(Add(0, 3, "other"), HasSubstr("task 0 exists with another input"));
+  EXPECT_THAT(Add(1, 3, "other"), HasSubstr("task 1 exists with another input"));
+  EXPECT_EQ(head_.tasks, 2);
+  EXPECT_EQ(Add(0, 3), "");
+  EXPECT_EQ(head_.tasks, 3);
+}
+
+TEST_F(BagBookTest, ComparesBlobsByTheirContents) {
+  Open({}, 0);
+  const auto add = [this](const Blob& blob) { return Add(0, 1, ToBytes(blob), SameInput::kBlob); };
+  EXPECT_EQ(add({{1, 1}, 5, 77, 1}), "");
+  EXPECT_EQ(add({{2, 2}, 5, 77, 2}), "");
+  Ask("a", 1);
+  Finish("a", 0, "r");
+  EXPECT_EQ(add({{3, 3}, 5, 77, 3}), "");
+  EXPECT_THAT(add({{1, 1}, 5, 78, 1}), HasSubstr("exists with another input"));
 }
 
 TEST_F(BagBookTest, RefusesWrongInputsAndOptions) {

@@ -8,7 +8,7 @@ source "$tests/false_ssh.sh"
 runs_plain_commands() {
   run 0 -np 4 --oversubscribe --bind-to none -wdir / pwd
   prints $'/\n/\n/\n/'
-  run 0 -n 1 seq 200000
+  TROUPE_CC=gcc TROUPE_CXX=g++ run 0 -n 1 seq 200000
   seq 200000 | cmp - "$out" || fail "output is lost"
   run 7 -n 1 sh -c 'printf "last words"; exit 7'
   printf "last words" | cmp - "$out" || fail "other output"
