@@ -9,7 +9,7 @@
 // A Bag is only a handle. The bag itself is an actor, so it survives the death of any node and of
 // this client. Every function may be retried without harm. So a program that drives a bag needs
 // no code for recovery: after a death, it simply runs again from its start. The function of the
-// tasks must be registered with Program::Tasks() (program.h). See docs/guide/bags.md.
+// tasks must be registered with Program::Tasks() (program.h). See modules/compute/docs/bags.md.
 //
 // Errors: all functions but Open() and Erase() reject with FAILED if the bag is not open.
 //

@@ -8,7 +8,7 @@
 //
 // The bytes travel on connections of their own, and never enter the state of an actor. Nodes keep
 // them in files. If a node dies, readers use another replica, and the cluster makes a new replica.
-// The nodes must run a troupe::Program (program.h). See docs/guide/blobs.md.
+// The nodes must run a troupe::Program (program.h). See modules/compute/docs/blobs.md.
 //
 // Threads: use a Blobs object, and its copies, only on the thread that made it.
 #pragma once

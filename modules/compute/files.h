@@ -8,7 +8,8 @@
 //
 // A file is a list of durable blobs (blobs.h), and a durable actor has the names. A file is written
 // and replaced as a whole: a reader never gets a mix of two versions. The nodes must run a program
-// with Program::Files(). `troupe files` does the same in a shell. See docs/guide/blobs.md.
+// with Program::Files(). `troupe files` does the same in a shell. See
+// modules/compute/docs/blobs.md.
 //
 // Errors: FAILED for a wrong name or a missing file, and otherwise those of Blobs and of calls.
 // Threads: use a Files object, and its copies, only on the event loop of its client.

@@ -9,7 +9,7 @@
 // The class of the job (map_reduce_job.h) must be registered with Program::MapReduce(). Map tasks
 // turn splits of the input into pairs, and leave them on their own nodes. Each reduce task then
 // fetches one part of the keys from all map tasks. If a node dies, only the tasks that ran there
-// run again. See docs/guide/map-reduce.md.
+// run again. See modules/compute/docs/map-reduce.md.
 //
 // A MapReduce object is only a handle. The state of the job is in a bag (bag.h). If the caller of
 // Run() dies, call Run() again with the same name and options: the job continues.

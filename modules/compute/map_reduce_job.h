@@ -12,7 +12,7 @@
 // Each task makes an object of the class. If the class has a constructor that takes a
 // std::string_view, the constructor gets MapReduceOptions::argument. A task may run more than once,
 // so the functions must give the same pairs for the same input. pairs.h says which types keys and
-// values may have. See docs/guide/map-reduce.md.
+// values may have. See modules/compute/docs/map-reduce.md.
 #pragma once
 
 #include <algorithm>

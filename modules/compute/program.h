@@ -7,7 +7,7 @@
 //   }
 //
 // All nodes must register the same functions. `troupe run` starts the nodes and a team. In a test,
-// pass registry() to a sim::Cluster. See docs/guide/parallel.md.
+// pass registry() to a sim::Cluster. See modules/compute/docs/parallel.md.
 //
 // Threads: several threads of a node call the registered functions at the same time.
 #pragma once
@@ -99,8 +99,8 @@ class Program {
   Registry& registry() { return registry_; }
 
   // Runs the node, and returns the exit code, as Main::Run() does. With the flag --volunteer, runs
-  // a volunteer instead (volunteer.h). The processes of ranks and tasks run main() up to this call
-  // again.
+  // a volunteer instead (volunteer.h). The processes of ranks and tasks, and one more on each
+  // machine with MPI ranks, run main() up to this call again.
   int Run(int argc, char** argv);
 
  private:

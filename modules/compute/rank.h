@@ -10,13 +10,12 @@
 //     }
 //   }
 //
-// Ranks exchange messages through mpi.h, for which the program also links troupe::mpi. MPI is
-// initialized when the function begins, and the function calls neither MPI_Init() nor
-// MPI_Finalize().
+// Ranks exchange messages through the MPICH or Open MPI that the program links. MPI is initialized
+// when the function begins, and the function calls neither MPI_Init() nor MPI_Finalize().
 //
 // If a node with ranks dies, the function ends at all ranks, and starts again at all ranks.
 // Restore() then returns the newest step that all ranks have saved. No rank ever receives a message
-// of the earlier run. See docs/guide/teams.md.
+// of the earlier run. See modules/compute/docs/teams.md.
 //
 // In the simulator, and in a node without Program::Run(), a rank is a thread, and cannot use mpi.h.
 // To end it, a call of Rank throws ThreadStopped (blocking_thread.h), which a `catch (...)` must
@@ -61,8 +60,8 @@ class Rank {
 
   // ---- Checkpoints
   // The data is any object that can be copied as bytes, such as a double or a plain struct, or a
-  // contiguous range of such objects. A rank that names output files uses the calls of mpi.h
-  // instead.
+  // contiguous range of such objects. A rank with an output directory uses the calls of
+  // troupe_checkpoints.h instead.
 
   // Saves a step: copies the data, and returns. Several nodes store it in the background.
   // All ranks must save the same steps, with rising numbers, and every message that was sent before

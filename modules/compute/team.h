@@ -8,7 +8,7 @@
 //
 // A Team is only a handle. The team itself is an actor, so it goes on if this client ends, and any
 // client can find it by its name. The function must be registered with Program::Team() (program.h).
-// See docs/guide/teams.md.
+// See modules/compute/docs/teams.md.
 //
 // Threads: use a Team only on the event loop of its client.
 #pragma once
@@ -43,7 +43,7 @@ struct TeamOptions {
   // The name of the node on which each rank starts. If empty, the machines get ranks in proportion
   // to their slots, and neighbouring ranks share a node.
   std::vector<std::string> nodes = {};
-  // A rank that waits this long for another rank fails, and names the other rank.
+  // A rank fails if it waits this long for the other ranks to save a step.
   absl::Duration wait_limit = absl::Minutes(10);
   // The team fails if it has to start again more often than this without progress: a saved step, or
   // a run of over a minute that was longer than all earlier ones together.
@@ -73,6 +73,25 @@ struct TeamOptions {
   // Teams with the same number are attempts at one run, and so share its steps without `resume`.
   // With 0, the team is a run of its own.
   uint64_t run = 0;
+  // The directory for the ranks' output files, which is part of each checkpoint. All nodes must see
+  // it, within their shared-dirs. If empty, it is the nodes' working directory, and is used only if
+  // a rank asks for it (troupe_checkpoints.h).
+  std::string output_dir = "";
+  // Patterns, as for a shell, of the output files that a replay need not repeat.
+  std::vector<std::string> may_differ = {};
+  // If true, the ranks go back from their second checkpoint to the first, and the team fails unless
+  // they then reach the same memory and files again.
+  bool rehearse = false;
+  // MPI does not encrypt. So ranks on several machines may use it only if this says that nobody
+  // else can reach their network.
+  bool private_network = false;
+  // If true, MPI adds in an order that does not depend on where the ranks are, so that a restart
+  // gives the same bits. With MPICH, reductions of large arrays may then be slower.
+  bool fixed_sums = true;
+  // A team with checkpoints starts again if it saves no step for this long, and fails at the fourth
+  // time in a row. Zero means ten times the slowest step so far, and at least 10 minutes; 24 hours
+  // until two steps are saved; and four times as long after each such restart.
+  absl::Duration hang_limit = absl::ZeroDuration();
 };
 
 struct TeamStatus {
@@ -91,6 +110,9 @@ struct TeamStatus {
   // If failed: that of the rank at fault, or else 1. If finished: the highest of all ranks.
   int exit_code = 0;
   bool uses_checkpoints = false;  // True once a rank has asked for its saved step.
+  bool uses_mpi = false;          // True once a rank has called MPI_Init().
+  bool uses_output = false;       // True once the output directory is in use.
+  bool has_rehearsed = false;     // True once the rehearsal has passed.
 };
 
 class Team {
@@ -107,7 +129,7 @@ class Team {
   Task<TeamStatus> Wait() const;
   // Stops the ranks. The team then counts as failed. Does nothing if the team is not running.
   Task<void> Cancel() const;
-  // Asks the ranks to save (MPIX_Should_save() of mpi.h), and returns. When the next saved step is
+  // Asks the ranks to save (MPIX_Should_save()), and returns. When the next saved step is
   // in save_dir, the team stops, and counts as failed with kStoppedExitCode.
   Task<void> StopAfterNextStep() const;
 

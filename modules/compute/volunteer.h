@@ -8,7 +8,7 @@
 // A volunteer is only a client: it opens all its connections itself, so it works behind a NAT. It
 // works as long as the object exists, for every bag that allows volunteers (BagOptions::workers)
 // and whose function it has. It may vanish at any time. `./program --volunteer` runs one volunteer.
-// See docs/guide/bags.md.
+// See modules/compute/docs/bags.md.
 //
 // Threads: use a Volunteer only on the control loop of its machine. Tasks run on other threads.
 #pragma once

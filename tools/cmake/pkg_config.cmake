@@ -30,6 +30,6 @@ troupe_pkg_config(client "Programs that only call the actors of a troupe cluster
   "troupe-actors" "-Wl,--gc-sections -Wl,--as-needed")
 if(TARGET troupe_mpi)
   file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /lib/troupe/mpi/include)
-  troupe_pkg_config(mpi "MPI programs that troupe runs" ""
+  troupe_pkg_config(mpi "Checkpoints for MPI programs that troupe runs" ""
     "-L\${includedir}/../lib -Wl,-rpath,\${includedir}/../lib -ltroupe_mpi")
 endif()

@@ -27,7 +27,8 @@ BOUNDS = Path("tools/tests/private_includes.txt")
 
 # The guide names these modules as examples, so they must build outside this tree.
 EXAMPLE_MODULES = ["dashboard", "fetch", "reminders", "state_map"]
-APPLICATIONS = ["README.md", "docs/tutorial.md", "docs/shop.md", "docs/guide/*.md",
+APPLICATIONS = ["README.md", "docs/tutorial.md", "docs/shop.md", "docs/guide/*.md", "modules/*/docs/*.md",
+               
                 "docs/patterns/*.md", "modules/*/README.md", "samples/**/*",
                 "modules/*/samples/**/*", "tools/new/*", "tools/tests/install/*"]
 # These are not applications, and may also include the headers for modules. The word count's demo is

@@ -9,8 +9,6 @@ namespace {
 
 constexpr absl::Duration kBulkOpenLimit = absl::Seconds(5);
 
-}  // namespace
-
 kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> stream, Side side) {
   auto* socket = stream.get();
   if (!host.network().encrypts()) return BulkConnection{kj::mv(stream), socket};
@@ -31,6 +29,8 @@ Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Route route, BulkAddr
   co_await sent;
   co_return kj::mv(dialed.stream);
 }
+
+}  // namespace
 
 Task<BulkConnection> DialBulk(Host& host, Route route, BulkAddress to) {
   auto dialing = DialPlainBulk(host, std::move(route), to);

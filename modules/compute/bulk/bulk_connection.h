@@ -7,6 +7,7 @@
 // can set up the encryption. The service defines what follows. All numbers are little-endian.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <cstdint>
 #include <string>
@@ -22,16 +23,10 @@ static_assert(std::endian::native == std::endian::little,
               "bulk connections send structs as they are");
 
 struct BulkAddress {
-  enum class Service : uint32_t { kBlobs = 1, kRank = 2 };
+  enum class Service : uint32_t { kBlobs = 1 };
   Id128 cluster;  // A node of another cluster closes the connection.
   Service service = Service::kBlobs;
-  // The remaining fields are used only for kRank. `team` and `epoch` identify one run of a team.
-  // `from` and `to` are the dialing rank and the dialed rank.
-  uint32_t epoch = 0;
-  Id128 team = {};
-  uint32_t from = 0;
-  uint32_t to = 0;
-  uint64_t proof = 0;  // Follows from the team's secret, the epoch and the two ranks.
+  std::array<uint32_t, 9> spare = {};
 };
 static_assert(sizeof(BulkAddress) == 56);
 
@@ -54,9 +49,6 @@ struct BulkArrival {
 // With certificates, the promise also waits without a limit until the peer's thread has taken the
 // connection over.
 Task<BulkConnection> DialBulk(Host& host, Route route, BulkAddress to);
-// Its two halves.
-Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Route route, BulkAddress to);
-kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> stream, Side side);
 // Reads the address of an accepted connection whose preamble was read. Rejects after 5 s.
 kj::Promise<BulkArrival> ReadBulkAddress(Host& host, kj::Own<kj::AsyncIoStream> stream,
                                          std::string peer);

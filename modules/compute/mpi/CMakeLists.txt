@@ -1,48 +1,36 @@
-# troupe::mpi, a shared library without KJ. In the build and when installed, lib/troupe/mpi looks
-# like the prefix of any other MPI, and so stays out of the way of those.
+# troupe::mpi, the library for checkpoints: a shared one, without KJ and without an MPI. In the build
+# and when installed, lib/troupe/mpi looks like the prefix of an MPI, whose wrappers call the real ones.
 set(home lib/troupe/mpi)
 set(built ${PROJECT_BINARY_DIR}/${home})
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc ../ranks/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc ../ranks/*.cc ../output/*.cc)
+list(FILTER sources EXCLUDE REGEX "/publish\\.cc$")
 add_library(troupe_mpi SHARED ${sources})
 add_library(troupe::mpi ALIAS troupe_mpi)
 troupe_join_sources(troupe_mpi)
-set_source_files_properties(fenced_open.cc ../ranks/file_streams.cc
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-# As one file, the compiler can inline the messenger into the calls.
+set_source_files_properties(../output/file_sums.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set_target_properties(troupe_mpi PROPERTIES EXPORT_NAME mpi UNITY_BUILD_BATCH_SIZE 0
   LIBRARY_OUTPUT_DIRECTORY ${built}/lib INSTALL_RPATH_USE_LINK_PATH ON)
-target_compile_options(troupe_mpi PRIVATE $<$<CONFIG:Release>:-O3>)
 target_include_directories(troupe_mpi
-  PUBLIC $<BUILD_INTERFACE:${built}/include> $<INSTALL_INTERFACE:${home}/include>
+  INTERFACE $<BUILD_INTERFACE:${built}/include> $<INSTALL_INTERFACE:${home}/include>
   PRIVATE ${PROJECT_BINARY_DIR}/include/compute ${PROJECT_BINARY_DIR}/include/runtime)
+target_include_directories(troupe_mpi SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
 target_link_libraries(troupe_mpi PRIVATE $<BUILD_INTERFACE:troupe_flags> absl::strings absl::time
-  absl::symbolize absl::stacktrace OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})
+  absl::symbolize absl::stacktrace ${CMAKE_DL_LIBS})
+file(CONFIGURE OUTPUT exports CONTENT "{ global: MPIX_*; local: *; };\n")
+target_link_options(troupe_mpi PRIVATE
+  LINKER:--version-script=${CMAKE_CURRENT_BINARY_DIR}/exports,--as-needed)
 
-# The library exports only the functions of mpi.h, and for profilers each MPI_X also as PMPI_X.
-file(READ include/mpi.h header)
-string(REGEX MATCHALL "\n[A-Za-z_]+ MPI_[A-Za-z_]+\\([^)]*\\)" functions "${header}")
-string(REGEX REPLACE " (MPI_[A-Za-z_]+\\()" " P\\1" declarations "${functions};\n")
-file(CONFIGURE OUTPUT ${built}/include/mpi_profiling.h CONTENT "@declarations@")
-list(TRANSFORM functions REPLACE "[^ ]+ ([A-Za-z_]+).*" "LINKER:--defsym=P\\1=\\1")
-# file_streams.h explains the names from libstdc++, and fenced_open.cc those from the C library.
-set(interposed "_ZNSt12__basic_fileIcE[CD]1E*; _ZNSt13basic_filebufIcSt11char_traitsIcEEC1EOS2_;")
-string(APPEND interposed " open; open64; fopen; fopen64;")
-file(CONFIGURE OUTPUT exports CONTENT "{ global: MPI*; PMPI*; ${interposed} local: *; };\n")
-target_link_options(troupe_mpi PRIVATE ${functions}
-  LINKER:--version-script=${CMAKE_CURRENT_BINARY_DIR}/exports,-Bsymbolic-functions,--as-needed)
-
-foreach(header mpi.h mpi_constants.h mpi_missing.h)
+foreach(header mpi.h troupe_checkpoints.h troupe_checkpoints.f90)
   configure_file(include/${header} ${built}/include/${header} COPYONLY)
 endforeach()
 configure_file(troupe_checkpoints.py ${built}/python/troupe_checkpoints.py COPYONLY)
 configure_file(wrapper.sh ${built}/bin/mpicc COPYONLY)
-foreach(name mpicxx mpic++ mpiCC mpiexec mpirun)
+foreach(name mpicxx mpic++ mpiCC mpif90 mpifort mpiexec mpirun)
   file(CREATE_LINK mpicc ${built}/bin/${name} SYMBOLIC)
 endforeach()
-file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/bin ${built}/lib)
-file(CREATE_LINK libtroupe_mpi.so ${built}/lib/libmpi.so SYMBOLIC)  # For -lmpi in Makefiles.
-foreach(name mpicc mpicxx mpiexec)
+file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+foreach(name mpicc mpicxx mpif90 mpiexec)
   file(CREATE_LINK ../${home}/bin/${name} ${PROJECT_BINARY_DIR}/bin/troupe-${name} SYMBOLIC)
   list(APPEND commands ${PROJECT_BINARY_DIR}/bin/troupe-${name})
 endforeach()
@@ -50,6 +38,22 @@ endforeach()
 if(TROUPE_INSTALL)
   install(TARGETS troupe_mpi EXPORT troupe LIBRARY DESTINATION ${home}/lib COMPONENT troupe)
   install(DIRECTORY ${built}/ DESTINATION ${home} USE_SOURCE_PERMISSIONS COMPONENT troupe
-    PATTERN libtroupe_mpi.so EXCLUDE)
+    PATTERN libtroupe_mpi.so EXCLUDE PATTERN __pycache__ EXCLUDE)
   install(FILES ${commands} DESTINATION bin COMPONENT troupe)
+endif()
+
+# The MPI of the samples and tests that exchange messages. Without one, they are left out.
+if(TROUPE_TESTS)
+  find_package(MPI QUIET COMPONENTS C)
+  if(MPI_C_FOUND)
+    add_library(troupe_with_mpi INTERFACE)
+    target_include_directories(troupe_with_mpi SYSTEM INTERFACE ${MPI_C_INCLUDE_DIRS})
+    target_compile_definitions(troupe_with_mpi INTERFACE OMPI_SKIP_MPICXX MPICH_SKIP_MPICXX)
+    target_link_libraries(troupe_with_mpi INTERFACE troupe_mpi ${MPI_C_LIBRARIES})
+    if(TROUPE_CHECK)  # Lets `./dev lint` check the header itself, and not its copy.
+      target_include_directories(troupe_with_mpi INTERFACE include)
+    endif()
+  else()
+    message(STATUS "There is no MPI, so its samples and tests are left out")
+  endif()
 endif()

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <csignal>
+#include <cstdint>
 
 namespace troupe {
 
@@ -18,5 +19,8 @@ void FindKeeper();
 // the signal's action just before it creates the node, and again when the node is told to end. So
 // call this after each of the two.
 void PassSigtermToKeeper();
+
+// Returns how often that handler has run. The ranks may have got the same signal.
+uint64_t SigtermsOfNode();
 
 }  // namespace troupe

@@ -55,11 +55,7 @@ class ComputeNode::Services final : public BlobBackend {
     for (NodeService* service : all()) service->OnMap();
   }
   void OnArrival(BulkArrival arrival) {
-    if (arrival.to.service == BulkAddress::Service::kBlobs) {
-      blobs_->OnArrival(kj::mv(arrival));
-    } else if (arrival.to.service == BulkAddress::Service::kRank) {
-      teams_->OnArrival(kj::mv(arrival));
-    }
+    if (arrival.to.service == BulkAddress::Service::kBlobs) blobs_->OnArrival(kj::mv(arrival));
   }
   // Blobs come last, because the other services may still store some.
   kj::Promise<void> Drain() {

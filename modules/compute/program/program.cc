@@ -13,6 +13,7 @@
 #include "troupe/compute/blobs/files_actor.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/node/keeper_notice.h"
+#include "troupe/compute/pmi/pmi_server.h"
 #include "troupe/compute/program/compute_node.h"
 #include "troupe/compute/program/task_main.h"
 #include "troupe/compute/ranks/process_host.h"
@@ -86,6 +87,7 @@ int Program::Run(int argc, char** argv) {
   // Under `troupe run`, stdout is a pipe and the node is ended with SIGKILL, so buffered output
   // would be lost.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  RunPmiServerIfAsked();
   if (ProcessHost::HasNode()) RunAsRank(*functions_);
   // These belong to the compiler wrappers. The node would refuse them as unknown settings.
   for (const char* name : {"TROUPE_CC", "TROUPE_CXX", "TROUPE_FC", "TROUPE_MPI"}) ::unsetenv(name);

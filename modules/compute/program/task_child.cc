@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "troupe/compute/node/blob_backend.h"
-#include "troupe/compute/ranks/file_streams.h"
+#include "troupe/compute/program/file_streams.h"
 #include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"

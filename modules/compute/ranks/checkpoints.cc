@@ -6,6 +6,12 @@
 #include "troupe/compute/ranks/pieces.h"
 
 namespace troupe {
+namespace {
+
+constexpr absl::Duration kQuietWaitForStep = absl::Seconds(10);
+constexpr size_t kRehearsedPiecesMax = 100;  // The team's actor keeps the sums of all ranks.
+
+}  // namespace
 
 void Checkpoints::Save(uint64_t step, std::span<const Input> data) {
   std::vector<ConstBytes> pieces;
@@ -17,18 +23,51 @@ void Checkpoints::Save(uint64_t step, std::span<const Input> data) {
         *last_step_,
         ": save the number of the next step, and begin with the one that Restore() returns"));
   }
-  if (messenger_.open_transfers() > 0) {
-    throw RankError(absl::StrCat("a request is not complete at Save() of step ", step,
-                                 ": wait for all requests first"));
-  }
-  const std::string awaited = absl::StrCat("all ranks to save step ", last_step_.value_or(0));
-  const absl::Time warn_at = host_.Now() + absl::Seconds(10);
-  const auto saved = [this] { return host_.SavedStep() == last_step_; };
-  messenger_.WaitUntil([&] { return saved() || host_.Now() > warn_at; }, awaited.c_str());
-  if (!saved()) host_.Report(RankReport::kWarning, "it still waits for " + awaited);
-  messenger_.WaitUntil(saved, awaited.c_str());
+  AwaitLastStep();
   last_step_ = step;
-  host_.StorePart(step, messenger_.balance(), pieces);
+  host_.StorePart(step, pieces);
+}
+
+std::optional<uint64_t> Checkpoints::AwaitLastStep() {
+  const absl::Duration quiet = std::min(kQuietWaitForStep, host_.wait_limit);
+  if (!last_step_ || host_.AwaitSaved(*last_step_, quiet)) return last_step_;
+  const std::string awaited = absl::StrCat("all ranks to save step ", *last_step_);
+  host_.Report(RankReport::kWarning, "it still waits for " + awaited);
+  if (host_.AwaitSaved(*last_step_, host_.wait_limit - quiet)) return last_step_;
+  throw RankError(absl::StrCat("it has waited ", absl::FormatDuration(host_.wait_limit),
+                               " (wait_limit) for ", awaited));
+}
+
+void Checkpoints::Rehearse(uint64_t step, std::vector<Fingerprint> pieces) {
+  for (; pieces.size() > kRehearsedPiecesMax; pieces.pop_back()) {
+    Fingerprint& rest = pieces[kRehearsedPiecesMax - 1];
+    rest.sum = rest.sum * 31 + pieces.back().sum;
+    if (pieces.size() == kRehearsedPiecesMax + 1) rest.name += ", or a later one,";
+  }
+  std::vector<uint64_t> sums = {step};
+  for (const Fingerprint& piece : pieces) sums.push_back(piece.sum);
+  if (host_.rehearsed.empty()) {
+    AwaitLastStep();
+    host_.Report(RankReport::kRehearses, std::string(reinterpret_cast<const char*>(sums.data()),
+                                                     sums.size() * sizeof(uint64_t)));
+    host_.AwaitSaved(step, host_.wait_limit);
+    throw RankError(
+        "all ranks must save the same steps, but others have not reached the rehearsal");
+  }
+  std::vector<uint64_t> first(std::max(sums.size(), host_.rehearsed.size() / sizeof(uint64_t)));
+  host_.rehearsed.copy(reinterpret_cast<char*>(first.data()), first.size() * sizeof(uint64_t));
+  if (first[0] != step) {
+    throw RankError(absl::StrCat("the rehearsal has failed: the program has saved step ", first[0],
+                                 ", but step ", step,
+                                 " in the replay; for --rehearse, it must not save by the clock"));
+  }
+  for (size_t i = 0; i < pieces.size(); ++i) {
+    if (first[i + 1] == pieces[i].sum) continue;
+    throw RankError(absl::StrCat("the rehearsal has failed: at step ", step, ", ", pieces[i].name,
+                                 " differs after a restart from step ", *last_step_,
+                                 kAdviceAfterRehearsal));
+  }
+  host_.rehearses = false;
 }
 
 // A loop that saves at its top does that after each restart. Other data would mean that the program

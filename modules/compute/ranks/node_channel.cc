@@ -1,14 +1,11 @@
 #include "troupe/compute/ranks/node_channel.h"
 
-#include <openssl/hmac.h>
+#include <poll.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
-#include <deque>
-
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "troupe/compute/ranks/pieces.h"
 
 namespace troupe {
 namespace {
@@ -26,27 +23,28 @@ struct Packet : msghdr {
   alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
 };
 
-// Passes all plain data of a Welcome to `visit`, which reads or writes it.
-void VisitFields(Welcome& w, const auto& visit) {
-  const auto each = [&](auto&... fields) { (visit(fields), ...); };
-  RankPlace& place = w.place;
-  each(place.rank, place.restarts, place.machines, place.restored_step, place.wait_limit);
-  each(w.secret, w.encrypts, w.crowded, w.run, w.origin);
-  each(w.node_boot, w.team, w.function, w.node_address, w.cluster);
-  for (auto* list : {&place.nodes, &w.arguments, &w.certificates, &w.shared, &w.not_shared}) {
-    size_t size = list->size();
-    visit(size);
-    list->resize(size);
-    std::ranges::for_each(*list, visit);
-  }
+sockaddr_un AbstractAddress(std::string_view name) {  // See unix(7).
+  sockaddr_un address{AF_UNIX, {}};
+  name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
+  return address;
+}
+
+bool PeerIsOwnUser(int socket) {
+  ucred peer;
+  socklen_t size = sizeof peer;
+  return ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
+         peer.uid == ::geteuid();
+}
+
+OwnFd SocketForNotes(int flags) {
+  const int socket = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
+  return OwnFd(static_cast<int>(CheckSystem(socket, "open a socket")));
 }
 
 }  // namespace
 
-bool SendNote(int socket, NoteHead head, std::string_view text, int file, const sockaddr_un* to) {
+bool SendNote(int socket, NoteHead head, std::string_view text, int file) {
   Packet packet(head, text.data(), std::min(text.size(), kNoteTextBytesMax));
-  packet.msg_name = const_cast<sockaddr_un*>(to);
-  packet.msg_namelen = to == nullptr ? 0 : sizeof *to;
   cmsghdr* const rights = CMSG_FIRSTHDR(&packet);
   rights->cmsg_len = CMSG_LEN(sizeof file);
   rights->cmsg_level = SOL_SOCKET;
@@ -104,50 +102,43 @@ std::shared_ptr<const MutableBytes> MemoryFile::Map() const {
           }};
 }
 
-MemoryFile Welcome::Write() {
-  std::deque<std::vector<std::byte>> fields;
-  VisitFields(*this, [&](Input in) { fields.emplace_back(in.bytes.begin(), in.bytes.end()); });
-  return MemoryFile::Of(std::vector<ConstBytes>(fields.begin(), fields.end()));
+MemoryFile MemoryFile::OfText(std::string_view text) {
+  MemoryFile file;
+  file.Append(std::as_bytes(std::span(text)));
+  return file;
 }
 
-Welcome Welcome::Read(const MemoryFile& file) {
-  const auto bytes = file.Map();
-  const std::vector<ConstBytes> fields = SplitPieces(*bytes);
-  Welcome welcome;
-  size_t next = 0;
-  VisitFields(welcome, [&](auto& field) {
-    const ConstBytes in = fields.at(next++);
-    std::ranges::copy(in, RestoreTarget(field).fit(in.size()).data());
-  });
-  return welcome;
+std::string MemoryFile::Text() const {
+  if (::lseek(fd.get(), 0, SEEK_END) <= 0) return "";
+  const auto bytes = Map();
+  return {reinterpret_cast<const char*>(bytes->data()), bytes->size()};
 }
 
-std::array<unsigned char, 32> DeriveKey(const Welcome::Secret& secret, std::string_view purpose) {
-  std::array<unsigned char, 32> key;
-  if (!HMAC(EVP_sha256(), secret.data(), sizeof secret,
-            reinterpret_cast<const unsigned char*>(purpose.data()), purpose.size(), key.data(),
-            nullptr)) {
-    throw RankError("OpenSSL has no SHA-256");
-  }
-  return key;
+OwnFd ListenForNotes(std::string_view name) {
+  const sockaddr_un at = AbstractAddress(name);
+  OwnFd listener = SocketForNotes(SOCK_NONBLOCK);
+  CheckSystem(::bind(listener.get(), reinterpret_cast<const sockaddr*>(&at), sizeof at), "listen");
+  CheckSystem(::listen(listener.get(), SOMAXCONN), "listen");
+  return listener;
 }
 
-std::string DeriveName(const Welcome::Secret& secret, std::string_view purpose) {
-  const auto key = DeriveKey(secret, purpose);
-  return "troupe-rank-" + absl::BytesToHexString(std::string(key.begin(), key.end()));
+OwnFd AcceptNotes(int listener) {
+  // While descriptors are short, accept4() fails even if nobody dials.
+  if (pollfd dial{listener, POLLIN, 0}; ::poll(&dial, 1, 0) <= 0) return {};
+  OwnFd caller(::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC));
+  if (errno != EAGAIN) CheckSystem(caller.get(), "accept a connection");
+  return caller && PeerIsOwnUser(caller.get()) ? std::move(caller) : OwnFd();
 }
 
-sockaddr_un AbstractAddress(std::string_view name) {
-  sockaddr_un address{AF_UNIX, {}};
-  name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
-  return address;
-}
-
-bool PeerIsOwnUser(int socket) {
-  ucred peer;
-  socklen_t size = sizeof peer;
-  return ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-         peer.uid == ::geteuid();
+OwnFd DialForNotes(std::string_view name) {
+  const sockaddr_un at = AbstractAddress(name);
+  OwnFd channel = SocketForNotes(0);
+  const auto connect = [&] {
+    return ::connect(channel.get(), reinterpret_cast<const sockaddr*>(&at), sizeof at);
+  };
+  if (Retrying(connect) != 0) return {};
+  if (!PeerIsOwnUser(channel.get())) throw RankError("its node belongs to another user");
+  return channel;
 }
 
 }  // namespace troupe

@@ -1,5 +1,5 @@
 // Sample: the options of one rank of a sample, and the check of its results.
-// Errors: std::runtime_error. See docs/guide/parallel-samples.md.
+// Errors: std::runtime_error. See modules/compute/docs/parallel-samples.md.
 #pragma once
 
 #include <stdexcept>

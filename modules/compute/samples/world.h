@@ -2,6 +2,9 @@
 #pragma once
 
 #include <mpi.h>
+#if __has_include(<troupe_checkpoints.h>)
+#include <troupe_checkpoints.h>
+#endif
 
 #include <cstdint>
 #include <iostream>

@@ -20,9 +20,9 @@ constexpr absl::Duration kTeamActorSilence = absl::Seconds(5);     // Longer tha
 // If no node has a saved part, one with a replica may come back. A team without a save_dir waits
 // for that, but only for a tenth of its age, which is the work at stake.
 constexpr absl::Duration kWaitForLostPartMax = absl::Seconds(20);
-// How long a node waits after a broken connection before it asks for a restart of the team. The
-// usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks on
-// the dead node again. The map can take some hundred milliseconds, and ends the wait at once.
+// How long a node waits after the loss of its PMI server before it asks for a restart of the team.
+// The usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks
+// on the dead node again. The map can take some hundred milliseconds, and ends the wait at once.
 // The wait grows only while epochs are short.
 constexpr absl::Duration kShortEpoch = absl::Seconds(30);
 constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
@@ -30,6 +30,9 @@ constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
 // pauses until the checkpoint is complete. Polling is cheaper than a notification through the Jobs
 // actor, which would make all nodes read the list of all jobs.
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
+// A node takes this long to answer a fault, so that it learns of the deaths of its own ranks first.
+// Often all ranks exit with an error, and only rank 0 says why. It gets this time, too.
+constexpr absl::Duration kTimeToAnswerFault = absl::Milliseconds(300);
 // With more ranks, the node's own threads may get too little time to answer heartbeats.
 constexpr size_t kRanksPerCoreAdvised = 32;
 // Checkpoint blobs expire if nobody reads them for this long. That cleans up blobs whose node has
@@ -44,15 +47,27 @@ class LocalTeam::Epoch final : public RankEvents {
  public:
   explicit Epoch(LocalTeam& team) : team_(team) {}
 
-  void OnJoined() override { has_joined = true; }
+  void OnUsesMpi() override { team_.news_.uses_mpi = true; }
   void OnAbsent(std::string why) override { team_.news_.absence = std::move(why); }
   void OnUsesCheckpoints() override {
     if (team_.team_->uses_checkpoints || std::exchange(team_.news_.uses_checkpoints, true)) return;
     team_.AskActor();
   }
-  void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
+  void OnUsesOutput() override { team_.news_.uses_output = true; }
+  void OnFence(uint32_t rank, std::string bytes) override {
+    fencing_rank = rank;
+    team_.news_.fence = std::move(bytes);
+    team_.fence_began_ = team_.loop_.host.clock().Now();
+    team_.AskActor();
+  }
+  void OnRehearses(uint32_t rank, std::string sums) override {
+    team_.news_.rehearsed[rank] = std::move(sums);
+    if (team_.news_.rehearsed.size() == ranks.size()) team_.AskActor();
+  }
+  void OnMayHaveStoppedEarly() override { team_.news_.may_have_stopped_early = true; }
+  void OnSave(uint32_t rank, uint64_t step, SharedBytes bytes) override {
     const uint64_t origin = team_.team_->origin();
-    team_.tasks_.add(team_.Store(rank, {step, {}, balance, origin}, std::move(bytes)));
+    team_.tasks_.add(team_.Store(rank, {step, {}, origin}, std::move(bytes)));
   }
   void OnFinished(uint32_t rank, std::string result, int exit_code) override {
     team_.news_.exit_code = std::max(team_.news_.exit_code, exit_code);
@@ -69,7 +84,7 @@ class LocalTeam::Epoch final : public RankEvents {
     OnKilled(std::move(why));
   }
   void OnBroken(std::string why) override { team_.Interrupt(std::move(why), Delay()); }
-  // Other nodes may see broken connections, and report them after Delay(). Report after half that
+  // Other nodes may lose their PMI server, and report them after Delay(). Report after half that
   // time, so that the team's actor hears of the real cause first.
   void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
   void OnKilled(std::string why) override { team_.Interrupt(std::move(why), absl::ZeroDuration()); }
@@ -78,10 +93,15 @@ class LocalTeam::Epoch final : public RankEvents {
     team_.news_.exit_code = exit_code;
     OnKilled(std::move(why));
   }
+  void OnFault(RankFault fault) override {
+    if (team_.news_.fault) return;
+    team_.news_.fault = std::move(fault);
+    team_.AskActor();
+  }
   void OnFailed(std::string why, int exit_code) override { team_.Fail(std::move(why), exit_code); }
 
   std::map<uint32_t, RankThread> ranks;
-  bool has_joined = false;  // True if any of them has.
+  uint32_t fencing_rank = 0;
   bool has_notice = false;  // True once they were told to save soon.
 
  private:
@@ -96,12 +116,11 @@ class LocalTeam::Epoch final : public RankEvents {
 };
 
 LocalTeam::LocalTeam(ComputeLoop& loop, const TeamFunctions& functions, kj::TaskSet& erasures,
-                     std::string name, std::function<void()> on_epoch)
+                     std::string name)
     : loop_(loop),
       functions_(functions),
       erasures_(erasures),
       name_(std::move(name)),
-      on_epoch_(std::move(on_epoch)),
       wakeup_(loop.host.timer()),
       tasks_(loop.host.log(), "team task failed") {}
 
@@ -137,7 +156,12 @@ Task<void> LocalTeam::Run() {
 NodeNews LocalTeam::NewsToSend() const {
   NodeNews news = news_;
   if (loop_.host.clock().Now() < report_at_) news.interruption.clear();
-  const bool may_restart = !news.interruption.empty() || !news.parts.empty() || news.node_leaves;
+  news.node = loop_.boot;
+  news.is_well = loop_.host.clock().Now() >= well_at_ && news_.interruption.empty();
+  // The ranks may have to go on from the step that they have saved last.
+  if (storing_ > 0 && (news.may_have_stopped_early || team_->has_notice)) news.results.clear();
+  const bool may_restart = !news.interruption.empty() || !news.parts.empty() || news.node_leaves ||
+                           news.is_well || news.may_have_stopped_early;
   if (may_restart && loop_.map->version > team_->candidates.map_version) {
     news.candidates = TeamCandidates::Of(*loop_.map);
   }
@@ -152,6 +176,11 @@ void LocalTeam::OnSent(const NodeNews& news) {
 
 absl::Duration LocalTeam::NextPause() {
   if (!news_.interruption.empty()) return report_at_ - loop_.host.clock().Now();
+  const absl::Time now = loop_.host.clock().Now();
+  if (team_->fault) return std::clamp(well_at_ - now, kAskTeamAgain, kTimeToAnswerFault);
+  // Other machines may need hours to reach the fence of MPI_Finalize().
+  if (news_.fence)
+    return std::clamp((now - fence_began_) / 8, absl::Milliseconds(1), kAskIfSaved.max);
   if (has_all_parts()) return kAskIfSaved.Doubled(asked_if_saved_++);
   return epoch_ != nullptr && team_->saved_awaits_disk ? kAskIfSaved.max : kAskTeamEvery;
 }
@@ -174,13 +203,13 @@ void LocalTeam::OnTeam(TeamState team) {
     news_.team = team_->id;
     news_.epoch = team_->epoch;
     report_at_ = absl::InfinitePast();
+    well_at_ = absl::InfiniteFuture();
     warned_.clear();
     if (team_->running() && team_->phase == TeamPhase::kComputing) {
       KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { StartRanks(); })) {
         Fail(absl::StrCat("node ", loop_.node, " cannot start its ranks: ", Words(*e)));
       }
     }
-    on_epoch_();
     OnMap();
   } else if (team_->saved_step() != before->saved_step()) {
     news_.parts.clear();
@@ -188,13 +217,23 @@ void LocalTeam::OnTeam(TeamState team) {
       for (auto& [rank, thread] : epoch_->ranks) thread.OnStepSaved(*team_->saved_step());
     }
   }
-  if (epoch_ != nullptr && epoch_->has_joined && !team_->absence.empty()) Fail(team_->absence);
-  if (epoch_ != nullptr && team_->has_notice && !std::exchange(epoch_->has_notice, true)) {
-    for (auto& [rank, thread] : epoch_->ranks) thread.OnNotice();
-  }
+  if (team_->fault) well_at_ = std::min(well_at_, loop_.host.clock().Now() + kTimeToAnswerFault);
+  if (epoch_ != nullptr && news_.uses_mpi && !team_->absence.empty()) Fail(team_->absence);
+  if (epoch_ != nullptr) TellRanks();
   EraseOldParts();
   if (disk_is_busy_ || news_.done || !news_.failure.empty()) return;
   if (auto chore = team_->ChoreOf(loop_.boot)) tasks_.add(DoChore(*std::move(chore)));
+}
+
+void LocalTeam::TellRanks() {
+  if (team_->has_notice && !std::exchange(epoch_->has_notice, true)) {
+    for (auto& [rank, thread] : epoch_->ranks) thread.OnNotice();
+  }
+  if (!news_.fence || team_->fence.done == news_.fences_seen) return;
+  news_.fence.reset();
+  ++news_.fences_seen;
+  epoch_->ranks.at(epoch_->fencing_rank).OnFenced(team_->fence.result);
+  AskActor();
 }
 
 void LocalTeam::StartRanks() {
@@ -214,9 +253,9 @@ void LocalTeam::StartRanks() {
   epoch_ = std::make_shared<Epoch>(*this);
   for (uint32_t rank = 0; rank < team_->node_of_rank.size(); ++rank) {
     if (team_->NodeOf(rank).boot != loop_.boot) continue;
-    epoch_->ranks.try_emplace(rank, loop_.machine,
-                              RankSetup{name_, team_, rank, loop_.map->cluster, function->first,
-                                        function->second, loop_.access, epoch_});
+    epoch_->ranks.try_emplace(
+        rank, loop_.machine,
+        RankSetup{name_, team_, rank, function->first, function->second, loop_.access, epoch_});
   }
   if (team_->epoch == 0 && epoch_->ranks.size() > kRanksPerCoreAdvised * UsableCores()) {
     loop_.host.log().Warning(
@@ -282,22 +321,6 @@ Task<void> LocalTeam::DoChore(DiskChore chore) {
   chore.phase == TeamPhase::kOpening ? Fail(why) : Warn(why);
 }
 
-bool LocalTeam::Take(BulkArrival& arrival) {
-  const BulkAddress to = arrival.to;
-  if (to.team != team_->id) return false;
-  const bool is_opening = to.epoch == team_->epoch && team_->phase == TeamPhase::kOpening;
-  if ((to.epoch > team_->epoch || is_opening) && team_->running()) {
-    AskActor();
-    return false;
-  }
-  BulkArrival taken = kj::mv(arrival);
-  if (to.epoch != team_->epoch || epoch_ == nullptr) return true;
-  if (auto rank = epoch_->ranks.find(to.to); rank != epoch_->ranks.end()) {
-    rank->second.OnArrival(kj::mv(taken));
-  }
-  return true;
-}
-
 Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
   const OwnPart own{team_->id, team_->epoch, part.step};
   ++storing_;
@@ -315,7 +338,7 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
   } else {
     news_.parts[rank] = part;
     asked_if_saved_ = 0;
-    if (has_all_parts()) AskActor();
+    if (has_all_parts() || !news_.results.empty()) AskActor();
   }
 }
 

@@ -5,7 +5,6 @@
 // actor even if all nodes with ranks die. Rules: docs/protocol.md P7. For the compute thread.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -24,9 +23,9 @@ using TeamFunctions = std::vector<std::pair<std::string, RankCode>>;
 class LocalTeam {
  public:
   // `loop`, `functions` and `erasures` must outlive this object. `erasures` owns the erasing of
-  // blobs, which may go on after the team has ended. `on_epoch` is called when a new epoch begins.
+  // blobs, which may go on after the team has ended.
   LocalTeam(ComputeLoop& loop, const TeamFunctions& functions, kj::TaskSet& erasures,
-            std::string name, std::function<void()> on_epoch);
+            std::string name);
   ~LocalTeam();
 
   // Follows the team's actor. Resolves when the team has ended.
@@ -34,10 +33,6 @@ class LocalTeam {
   void AskActor();  // Makes Run() ask the actor soon.
   void OnMap();
   bool has_ranks() const { return epoch_ != nullptr; }
-  // Passes an incoming connection to the rank that it is for. Closes it if it is for an earlier run
-  // (epoch) of this team. Returns false, and leaves `arrival` untouched, if it is for another team
-  // or for a later run.
-  bool Take(BulkArrival& arrival);
 
  private:
   class Epoch;
@@ -53,6 +48,7 @@ class LocalTeam {
   absl::Duration NextPause();
   bool has_all_parts() const;  // True if all ranks of this node have stored the next step.
   void OnTeam(TeamState team);
+  void TellRanks();
   void StartRanks();
   void Interrupt(std::string why, absl::Duration delay);
   void Fail(std::string why, int exit_code = 1);
@@ -65,13 +61,14 @@ class LocalTeam {
   const TeamFunctions& functions_;
   kj::TaskSet& erasures_;
   const std::string name_;
-  const std::function<void()> on_epoch_;
   std::shared_ptr<const TeamState> team_ = std::make_shared<TeamState>();
-  NodeNews news_;                 // What the actor may not know yet.
-  bool asked_ = false;            // True if AskActor() was called since the last call began.
-  uint64_t asked_if_saved_ = 0;   // The number of polls since the last part was stored.
-  absl::Time report_at_;          // When the actor may learn of the interruption.
-  std::shared_ptr<Epoch> epoch_;  // Null while no ranks run.
+  NodeNews news_;                // What the actor may not know yet.
+  bool asked_ = false;           // True if AskActor() was called since the last call began.
+  uint64_t asked_if_saved_ = 0;  // The number of polls since the last part was stored.
+  absl::Time report_at_;         // When the actor may learn of the interruption.
+  absl::Time fence_began_;
+  absl::Time well_at_ = absl::InfiniteFuture();  // When this node answers the team's fault.
+  std::shared_ptr<Epoch> epoch_;                 // Null while no ranks run.
   std::map<Blob, OwnPart> own_parts_;
   size_t storing_ = 0;
   std::string warned_;  // The newest warning.

@@ -2,6 +2,7 @@
 #include "troupe/compute/rank.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/output/file_sums.h"
 #include "troupe/compute/team.h"
 #include "troupe/compute/teams/rank_run.h"
 #include "troupe/runtime/host.h"
@@ -9,16 +10,23 @@
 
 namespace troupe {
 
-int Rank::index() const { return run_.messenger.index(); }
-int Rank::size() const { return run_.messenger.size(); }
+int Rank::index() const { return run_.host.rank; }
+int Rank::size() const { return run_.host.size(); }
 const std::string& Rank::team() const { return run_.welcome.team; }
 const std::vector<std::string>& Rank::arguments() const { return run_.welcome.arguments; }
 int Rank::restarts() const { return run_.host.restarts; }
 
 void Rank::SaveBytes(uint64_t step, std::initializer_list<Input> data) {
-  if (run_.checkpoints.has_named_files) {
-    throw RankError(
-        "Save() does not save the files that MPIX_Protect_file() names: use MPIX_Save()");
+  if (run_.checkpoints.uses_output || run_.welcome.has_entered) {
+    throw RankError("Save() does not save the output directory: use MPIX_Save()");
+  }
+  if (run_.checkpoints.RehearsesAt(step)) {
+    std::vector<Checkpoints::Fingerprint> pieces;
+    for (const Input& piece : data) {
+      pieces.push_back(
+          {absl::StrCat("argument ", pieces.size() + 2, " of Save()"), SumOfBytes(piece.bytes)});
+    }
+    run_.checkpoints.Rehearse(step, std::move(pieces));
   }
   run_.checkpoints.Save(step, data);
 }

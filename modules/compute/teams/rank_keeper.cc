@@ -15,20 +15,15 @@ Welcome WelcomeOf(const RankSetup& setup) {
   Welcome welcome{{static_cast<int>(setup.rank),
                    static_cast<int>(team.epoch),
                    {},
-                   {},
                    team.saved_step(),
-                   team.options.wait_limit},
-                  {team.secret.hi, team.secret.lo, team.epoch}};
-  std::map<std::string, int> first_ranks;
-  auto& machines = welcome.place.machines;
+                   team.options.wait_limit,
+                   team.options.rehearse && !team.has_rehearsed}};
+  if (team.rehearsed.contains(setup.rank)) welcome.place.rehearsed = team.rehearsed.at(setup.rank);
   for (size_t rank = 0; rank < team.node_of_rank.size(); ++rank) {
     welcome.place.nodes.push_back(team.NodeOf(rank).name);
-    machines.push_back(first_ranks.emplace(team.NodeOf(rank).machine(), rank).first->second);
   }
-  welcome.crowded =
-      std::cmp_greater(std::ranges::count(machines, machines[setup.rank]), UsableCores());
-  welcome.run = team.options.run;
-  welcome.origin = team.origin();
+  welcome.may_differ = team.options.may_differ;
+  welcome.save_dir = team.options.save_dir;
   welcome.team = setup.name;
   welcome.function = setup.function;
   welcome.arguments = team.options.arguments;
@@ -38,9 +33,12 @@ Welcome WelcomeOf(const RankSetup& setup) {
   return welcome;
 }
 
-uint64_t ProofOfDial(const Welcome::Secret& secret, uint32_t from, uint32_t to) {
-  const auto key = DeriveKey(secret, absl::StrCat("dial ", from, " ", to));
-  return std::bit_cast<std::array<uint64_t, 4>>(key)[0];
+// Returns true if the rank's machine has more ranks than cores.
+bool IsCrowded(const RankSetup& setup) {
+  const TeamState& team = *setup.team;
+  const std::string machine = team.NodeOf(setup.rank).machine();
+  const auto is_here = [&](uint16_t node) { return team.nodes[node].machine() == machine; };
+  return std::cmp_greater(std::ranges::count_if(team.node_of_rank, is_here), UsableCores());
 }
 
 }  // namespace
@@ -59,7 +57,8 @@ void RankKeeper::TellNode(RankReport report, const std::string& text) {
   Post([report, text, why](RankEvents& to, uint32_t rank) {
     if (report == RankReport::kFinished) return to.OnFinished(rank, text, 0);
     if (report == RankReport::kUsesCheckpoints) return to.OnUsesCheckpoints();
-    if (report == RankReport::kBroken) return to.OnBroken(why);
+    if (report == RankReport::kUsesOutput) return to.OnUsesOutput();
+    if (report == RankReport::kRehearses) return to.OnRehearses(rank, text);
     report == RankReport::kInterrupted ? to.OnInterrupted(why) : to.OnFailed(why, 1);
   });
 }
@@ -68,37 +67,17 @@ std::string RankKeeper::WithRank(const std::string& error) const {
   return absl::StrCat(welcome_.place.NameOf(setup_.rank), ": ", error);
 }
 
-kj::Promise<kj::Own<kj::AsyncIoStream>> RankKeeper::Dial(int other) {
-  const TeamState& team = *setup_.team;
-  const BulkAddress to{setup_.cluster,
-                       BulkAddress::Service::kRank,
-                       team.epoch,
-                       team.id,
-                       setup_.rank,
-                       static_cast<uint32_t>(other),
-                       ProofOfDial(welcome_.secret, setup_.rank, other)};
-  return DialPlainBulk(thread_.host(), team.NodeOf(other).address, to)
-      .AsPromise()
-      .catch_([this, other](kj::Exception&& error) {
-        TellNode(RankReport::kBroken, welcome_.place.Broken(other, Words(error)));
-        return kj::Promise<kj::Own<kj::AsyncIoStream>>(kj::NEVER_DONE);
-      });
-}
-
 SharedBytes RankKeeper::Load() {
   return FetchPart(thread_, blobs(), *setup_.team, setup_.rank, [this](std::string why) {
     Post([why](RankEvents& to, uint32_t) { to.OnPartMissing(why); });
   });
 }
 
-RankThread::RankThread(Machine& machine, RankSetup setup)
-    : arrived_(setup.team->node_of_rank.size()) {
-  arrived_[setup.rank] = true;
+RankThread::RankThread(Machine& machine, RankSetup setup) {
   Welcome welcome = WelcomeOf(setup);
-  secret_ = welcome.secret;
   ThreadOptions options{absl::StrCat("rank-", setup.rank)};
   // Many ranks would starve the node's heartbeats. A process inherits the priority.
-  if (welcome.crowded) options.priority = ThreadOptions::Priority::kLow;
+  if (IsCrowded(setup)) options.priority = ThreadOptions::Priority::kLow;
   thread_ = machine.StartThread(options, [slot = keeper_, welcome = std::move(welcome),
                                           setup = std::move(setup)](BlockingThread& thread) {
     const auto keep = setup.code.command.empty() ? KeepRankThread : KeepRankProcess;
@@ -107,20 +86,14 @@ RankThread::RankThread(Machine& machine, RankSetup setup)
     if (const auto error = ErrorOfRank([&] { keeper->Run(); })) {
       keeper->TellNode(error->first, error->second);
     }
-    // Connections stay open, or others would report them broken before the real error is known.
+    // The other ranks of the machine may still need its PMI server.
     while (true) thread.Park();
   });
 }
 
-// Closes duplicate and invalid connections here, on the compute thread. The rank may compute for a
-// long time, and meanwhile these connections would stay open.
-void RankThread::OnArrival(BulkArrival arrival) {
-  if (arrival.to.from >= arrived_.size() || arrived_[arrival.to.from]) return;
-  if (arrival.to.proof != ProofOfDial(secret_, arrival.to.from, arrival.to.to)) return;
-  arrived_[arrival.to.from] = true;
-  thread_->inbox()->Post([keeper = keeper_, arrival = kj::mv(arrival)]() mutable {
-    (*keeper)->OnArrival(kj::mv(arrival));
-  });
+void RankThread::OnFenced(std::string bytes) {
+  thread_->inbox()->Post(
+      [keeper = keeper_, bytes = std::move(bytes)] { (*keeper)->OnFenced(bytes); });
 }
 
 void RankThread::OnStepSaved(uint64_t step) {

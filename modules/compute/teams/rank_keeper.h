@@ -18,7 +18,6 @@ struct RankSetup {
   std::string name;                       // Of the team.
   std::shared_ptr<const TeamState> team;  // As it was when the epoch began.
   uint32_t rank;
-  Id128 cluster;
   std::string function;  // The name of `code`.
   RankCode code;
   NodeAccess node;
@@ -32,16 +31,14 @@ class RankKeeper {
   virtual ~RankKeeper() noexcept {}
 
   virtual void Run() = 0;  // Returns when the rank has ended. An exception is the rank's error.
-  virtual void OnArrival(BulkArrival arrival) = 0;
   virtual void OnStepSaved(uint64_t step) = 0;
   virtual void OnNotice() {}
+  virtual void OnFenced(const std::string&) {}
   void TellNode(RankReport report, const std::string& text);
 
  protected:
   void Post(std::function<void(RankEvents&, uint32_t rank)> event);
   std::string WithRank(const std::string& error) const;
-  // Returns a connection that is not encrypted yet. If that fails, tells the node and never ends.
-  kj::Promise<kj::Own<kj::AsyncIoStream>> Dial(int other);
   Blobs blobs() { return setup_.node.BlobsFor(thread_.inbox()); }
   SharedBytes Load();
 
@@ -56,15 +53,13 @@ class RankThread {
   RankThread(Machine& machine, RankSetup setup);
   ~RankThread() noexcept {}
 
-  void OnArrival(BulkArrival arrival);  // Takes one connection from each other rank.
-  void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
-  void OnNotice();                      // See TeamState::has_notice.
+  void OnFenced(std::string bytes);  // See RankEvents::OnFence().
+  void OnStepSaved(uint64_t step);   // All ranks' parts of this step are stored.
+  void OnNotice();                   // See TeamState::has_notice.
 
  private:
   // Only the keeper's thread uses the pointer. The thread sets it before it first waits.
   std::shared_ptr<RankKeeper*> keeper_ = std::make_shared<RankKeeper*>();
-  Welcome::Secret secret_;
-  std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
   kj::Own<ThreadHandle> thread_;
 };
 

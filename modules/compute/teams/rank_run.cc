@@ -1,37 +1,45 @@
 #include "troupe/compute/teams/rank_run.h"
 
+#include <cstdio>
 #include <cstdlib>
 
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/node/temporary_error.h"
-#include "troupe/compute/ranks/collective.h"
 #include "troupe/compute/ranks/process_host.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/runtime/uv_machine.h"
 #include "troupe/runtime/version.h"
 
+// These two are the same in each MPI, so troupe needs no mpi.h for them.
+extern "C" [[gnu::weak]] int MPI_Init_thread(int*, char***, int required, int* provided);
+extern "C" [[gnu::weak]] int MPI_Finalize();
+
 namespace troupe {
 namespace {
 
+constexpr int kMpiThreadSerialized = 2;
+
 // Ends the process as an MPI program does, so that whatever flushes at exit gets to do so.
-[[noreturn]] void ExitWithAllRanks(RankRun& run, ProcessHost& host) {
-  constexpr uint32_t kLaneOfFinalize = 3;  // See MPI_Finalize().
-  const RankGroup all = RankGroup::OfAll(run.messenger, /*context=*/0);
-  Collective(run.messenger, all, kLaneOfFinalize, INT32_MAX).Barrier().Run();
-  host.Report(RankReport::kFinished, run.result);
-  host.Leave();
+[[noreturn]] void RunAndExit(RankRun& run, const RankFunction& function) {
+  int provided = 0;
+  if (LinksMpi() && MPI_Init_thread(nullptr, nullptr, kMpiThreadSerialized, &provided) != 0) {
+    throw RankError("MPI_Init() has failed");
+  }
+  run.Run(function);
+  if (LinksMpi()) MPI_Finalize();
+  run.host.Report(RankReport::kFinished, run.result);
   std::exit(0);
 }
 
 }  // namespace
 
+bool LinksMpi() { return MPI_Init_thread != nullptr; }
+
 void RankRun::Run(const RankFunction& function) {
   Rank me(*this);
   function(me);
-  messenger.Finish();
   blobs_.reset();
   client_ = nullptr;
-  host.wait_limit = absl::InfiniteDuration();
 }
 
 Client& RankRun::client() {
@@ -60,8 +68,9 @@ std::optional<std::pair<RankReport, std::string>> ErrorOfRank(const std::functio
 }
 
 void RunAsRank(const Functions& functions) {
+  std::unique_ptr<ProcessHost> host;
   const auto failure = ErrorOfRank([&] {
-    const auto host = ProcessHost::Join();
+    host = ProcessHost::Join();
     const Welcome& welcome = host->welcome();
     SetSharedDirs({welcome.shared, welcome.not_shared});
     SetStandardErrorLogLevel(LogLevel::kError);
@@ -78,16 +87,16 @@ void RunAsRank(const Functions& functions) {
     const auto thread = (*machine)->StartThread({"rank"}, [&](BlockingThread& self) {
       RankRun run(self, *host, welcome, std::nullopt);
       const auto error = ErrorOfRank([&] {
-        if (MPIX_Adopt_rank)
-          MPIX_Adopt_rank(kVersion, host.get(), &run.messenger, &run.checkpoints);
-        run.Run(team->second.function);
-        ExitWithAllRanks(run, *host);
+        if (MPIX_Adopt_rank) MPIX_Adopt_rank(kVersion, host.get(), &run.checkpoints);
+        RunAndExit(run, team->second.function);
       });
       host->Report(error->first, error->second);
     });
     while (true) ::pause();
   });
-  ProcessHost::Abort(failure->second, 1);
+  if (host != nullptr) host->Abort(failure->second);
+  std::fprintf(stderr, "troupe: %s\n", failure->second.c_str());
+  std::_Exit(1);
 }
 
 }  // namespace troupe

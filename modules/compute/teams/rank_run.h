@@ -20,9 +20,6 @@ class RankRun {
           std::optional<Blobs> blobs)
       : thread(thread), host(host), welcome(welcome), blobs_(std::move(blobs)) {}
 
-  static RankRun& Of(Rank& rank) { return rank.run_; }
-
-  // Runs the function, and tells the other ranks that they need not wait for this one.
   void Run(const RankFunction& function);
   Client& client();
   Blobs blobs();
@@ -30,8 +27,7 @@ class RankRun {
   BlockingThread& thread;
   RankHost& host;
   const Welcome& welcome;
-  Messenger messenger{host};
-  Checkpoints checkpoints{host, messenger};
+  Checkpoints checkpoints{host};
   std::string result;
 
  private:
@@ -41,6 +37,8 @@ class RankRun {
 
 // Calls `work`. If it throws anything but ThreadStopped, returns what the node must hear.
 std::optional<std::pair<RankReport, std::string>> ErrorOfRank(const std::function<void()>& work);
+
+bool LinksMpi();  // True if this program calls an MPI library.
 
 // Runs the rank for which a node has started this process, and exits.
 [[noreturn]] void RunAsRank(const Functions& functions);

@@ -105,7 +105,7 @@ void SaveDir::Open(DiskChore& chore) const {
       continue;
     }
     RequireResumable(folder, run);
-    found = RankPart{folder.step, {}, 0, folder.origin};
+    found = RankPart{folder.step, {}, folder.origin};
     break;
   }
   if (found) {
@@ -120,7 +120,7 @@ void SaveDir::Open(DiskChore& chore) const {
     if (is_marker && name != marker_ && fs::is_empty(PathOf(name))) fs::remove(PathOf(name));
   }
   if (!fs::exists(PathOf(marker_))) WriteWholeFile(dir_, PathOf(marker_), team_.origin(), {});
-  // A run without a step is resumed, too, because it may have begun to write its named files.
+  // A run without a step is resumed, too, so that its output directory is used up.
   chore.run = team_.options.resume && run != 0 ? run : team_.options.run;
   if (chore.run == run) return;
   const std::string text = absl::StrCat(chore.run, "\n");

@@ -1,10 +1,12 @@
 // Moves the parts of saved steps from blobs to a team's save_dir, and from both to the ranks.
+// Publishes the output of a team that has finished.
 #pragma once
 
 #include <functional>
 #include <string>
 
 #include "troupe/compute/node/compute_loop.h"
+#include "troupe/compute/output/epoch_dir.h"
 #include "troupe/compute/teams/team_state.h"
 #include "troupe/runtime/blocking_thread.h"
 
@@ -15,6 +17,9 @@ namespace troupe {
 // throws an error that MayBeTemporary(), the team should start again, and otherwise it should fail.
 SharedBytes FetchPart(BlockingThread& thread, Blobs blobs, const TeamState& team, uint32_t rank,
                       const std::function<void(std::string why)>& on_missing);
+
+// Throws FAILED if the team names a directory that this node does not share.
+EpochDir OutputOf(const TeamState& team, uint32_t epoch);
 
 // Does the chores of one team, one at a time and on a thread of its own. For the compute thread.
 class TeamDisk {

@@ -2,7 +2,7 @@
 # which step is saved. Rules: docs/protocol.md P7.
 #
 # Each node calls sync() when its ranks have news, when a node with ranks is gone, while it waits for
-# a step to be saved, and when Jobs (node/jobs.capnp) says that an epoch has begun or the team has
+# a step or a fence, and when Jobs (node/jobs.capnp) says that an epoch has begun or the team has
 # ended. The node then does what the answer says. team_state.h explains the fields.
 
 @0x9b3e71c5d08a46f2;
@@ -42,7 +42,7 @@ struct RankPart {
   rank @0 :UInt32;
   step @1 :UInt64;
   blob @2 :Blob;
-  balance @3 :UInt64;  # Hashes of the sent messages minus hashes of the received messages.
+  obsolete @3 :UInt64;
   origin @4 :UInt64;
 }
 
@@ -63,13 +63,33 @@ struct RankResult {
   text @1 :Data;
 }
 
+struct RankFault {
+  why @0 :Text;
+  exitCode @1 :Int32;
+  crashedRank @2 :Int32 = -1;
+}
+
+struct TeamFence {
+  done @0 :UInt32;
+  result @1 :Data;
+  readers @2 :List(UInt32);
+  shares @3 :List(RankResult);  # `rank` is the index of a node.
+}
+
+struct TeamWatchdog {
+  savedAtMs @0 :Int64;
+  longestMs @1 :Int64;
+  steps @2 :UInt32;
+  hangs @3 :UInt32;
+}
+
 struct TeamRecord $Troupe.reader {
   idHi @0 :UInt64;  # Random. Tells this team from earlier teams of the same name.
   idLo @1 :UInt64;
   secretHi @21 :UInt64;
   secretLo @22 :UInt64;
 
-  function @2 :Text;  # This field and the next twelve are the TeamOptions (team.h).
+  function @2 :Text;  # This block has the TeamOptions (team.h).
   ranks @3 :UInt32;
   arguments @4 :List(Text);
   firstNodes @5 :List(Text);
@@ -82,6 +102,12 @@ struct TeamRecord $Troupe.reader {
   resume @36 :Bool;
   build @37 :UInt64;
   run @38 :UInt64;
+  outputDir @42 :Text;
+  mayDiffer @43 :List(Text);
+  rehearse @44 :Bool;
+  privateNetwork @45 :Bool;
+  fixedSums @46 :Bool = true;
+  hangLimitMs @47 :UInt64;
 
   state @8 :UInt8;          # A TeamStatus::State.
   epoch @9 :UInt32;         # The number of restarts.
@@ -108,6 +134,17 @@ struct TeamRecord $Troupe.reader {
   usesCheckpoints @39 :Bool;
   hasNotice @40 :Bool;
   stopping @41 :UInt8;
+  usesMpi @48 :Bool;
+  usesOutput @49 :Bool;
+  mayHaveStoppedEarly @50 :Bool;
+  finishedEpoch @51 :UInt32;
+  fault @52 :RankFault;  # If set, each node with ranks answers with `isWell`, or an interruption.
+  well @53 :List(UInt32);
+  fence @54 :TeamFence;
+  watchdog @55 :TeamWatchdog;
+  rehearsing @56 :List(RankResult);
+  rehearsed @57 :List(RankResult);
+  hasRehearsed @58 :Bool;
 }
 
 struct NodeNews $Troupe.reader {
@@ -128,4 +165,14 @@ struct NodeNews $Troupe.reader {
   absence @13 :Text;
   usesCheckpoints @14 :Bool;
   nodeLeaves @15 :Bool;
+  node @16 :UInt64;
+  usesMpi @17 :Bool;
+  usesOutput @18 :Bool;
+  mayHaveStoppedEarly @19 :Bool;
+  fault @20 :RankFault;
+  isWell @21 :Bool;
+  fencesSeen @22 :UInt32;
+  hasShare @23 :Bool;
+  share @24 :Data;  # Of the next fence. The node repeats it until the answer has the result.
+  rehearsed @25 :List(RankResult);
 }

@@ -13,7 +13,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kTeamArgumentBytesMax = 64 << 10;
-constexpr size_t kTeamPlaceBytesMax = 64 << 10;  // Of save_dir and the names in slots.
+constexpr size_t kTeamPlaceBytesMax = 64 << 10;  // Of the paths, patterns and names in slots.
 
 // These functions take the name by value, so that their tasks may outlive the Team.
 
@@ -92,7 +92,8 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
     return wrong("the arguments of a team may have ", kTeamArgumentBytesMax,
                  " bytes, but these have ", bytes, ": pass large data as a blob");
   }
-  bytes = options.save_dir.size();
+  bytes = options.save_dir.size() + options.output_dir.size();
+  for (const auto& pattern : options.may_differ) bytes += pattern.size() + 1;
   for (const TeamSlots& machine : options.slots) {
     if (machine.count < 1 || machine.nodes.empty()) {
       return wrong("each entry of TeamOptions::slots needs a node and a count of at least 1");
@@ -100,7 +101,8 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
     for (const auto& name : machine.nodes) bytes += name.size() + 1;
   }
   if (bytes > kTeamPlaceBytesMax) {
-    return wrong("slots and save_dir may have ", kTeamPlaceBytesMax, " bytes, but have ", bytes);
+    return wrong("slots, may_differ, output_dir and save_dir may have ", kTeamPlaceBytesMax,
+                 " bytes, but have ", bytes);
   }
   if (options.wait_limit < absl::Seconds(1) || options.restarts_max < 0) {
     return wrong(

@@ -47,15 +47,13 @@ void WriteParts(const std::map<uint32_t, RankPart>& parts, PartList::Builder out
     out[i].setRank(rank);
     out[i].setStep(part.step);
     part.blob.Write(out[i].initBlob());
-    out[i].setOrigin(part.origin);
-    out[i++].setBalance(part.balance);
+    out[i++].setOrigin(part.origin);
   }
 }
 std::map<uint32_t, RankPart> ReadParts(PartList::Reader in) {
   std::map<uint32_t, RankPart> parts;
   for (auto part : in) {
-    parts[part.getRank()] = {part.getStep(), Blob::Read(part.getBlob()), part.getBalance(),
-                             part.getOrigin()};
+    parts[part.getRank()] = {part.getStep(), Blob::Read(part.getBlob()), part.getOrigin()};
   }
   return parts;
 }
@@ -96,6 +94,76 @@ void WriteTeamOptions(const TeamOptions& options, compute::TeamRecord::Builder o
   out.setResume(options.resume);
   out.setBuild(options.build);
   out.setRun(options.run);
+  out.setOutputDir(options.output_dir.c_str());
+  WriteTexts(options.may_differ, out.initMayDiffer(options.may_differ.size()));
+  out.setRehearse(options.rehearse);
+  out.setPrivateNetwork(options.private_network);
+  out.setFixedSums(options.fixed_sums);
+  out.setHangLimitMs(absl::ToInt64Milliseconds(std::max(options.hang_limit, absl::ZeroDuration())));
+}
+
+void WriteNumbers(const std::set<uint32_t>& numbers, capnp::List<uint32_t>::Builder out) {
+  for (unsigned i = 0; const uint32_t number : numbers) out.set(i++, number);
+}
+std::set<uint32_t> ReadNumbers(capnp::List<uint32_t>::Reader in) {
+  std::set<uint32_t> numbers;
+  for (const uint32_t number : in) numbers.insert(number);
+  return numbers;
+}
+
+void WriteFault(const RankFault& fault, compute::RankFault::Builder out) {
+  out.setWhy(fault.why.c_str());
+  out.setExitCode(fault.exit_code);
+  if (fault.crashed_rank) out.setCrashedRank(*fault.crashed_rank);
+}
+RankFault ReadFault(compute::RankFault::Reader in) {
+  RankFault fault{ReadReason(in.getWhy()), in.getExitCode()};
+  if (in.getCrashedRank() >= 0) fault.crashed_rank = in.getCrashedRank();
+  return fault;
+}
+
+// What the team knows about the programs of its ranks.
+void WriteRankFacts(const TeamState& team, RecordFor reader, compute::TeamRecord::Builder out) {
+  out.setUsesMpi(team.uses_mpi);
+  out.setUsesOutput(team.uses_output);
+  out.setFinishedEpoch(team.finished_epoch);
+  out.setHasRehearsed(team.has_rehearsed);
+  if (reader == RecordFor::kClient) return;
+  if (team.fault) WriteFault(*team.fault, out.initFault());
+  WriteResults(team.rehearsed, out.initRehearsed(team.rehearsed.size()));
+  auto fence = out.initFence();
+  fence.setDone(team.fence.done);
+  fence.setResult(kj::arrayPtr(team.fence.result.data(), team.fence.result.size()).asBytes());
+  if (reader == RecordFor::kNode) return;
+  WriteNumbers(team.fence.readers, fence.initReaders(team.fence.readers.size()));
+  WriteResults(team.fence.shares, fence.initShares(team.fence.shares.size()));
+  out.setMayHaveStoppedEarly(team.may_have_stopped_early);
+  WriteNumbers(team.well, out.initWell(team.well.size()));
+  WriteResults(team.rehearsing, out.initRehearsing(team.rehearsing.size()));
+  auto watchdog = out.initWatchdog();
+  watchdog.setSavedAtMs(absl::ToUnixMillis(team.watchdog.saved_at));
+  watchdog.setLongestMs(absl::ToInt64Milliseconds(team.watchdog.longest));
+  watchdog.setSteps(team.watchdog.steps);
+  watchdog.setHangs(team.watchdog.hangs);
+}
+
+void ReadRankFacts(compute::TeamRecord::Reader in, TeamState& team) {
+  team.uses_mpi = in.getUsesMpi();
+  team.uses_output = in.getUsesOutput();
+  team.finished_epoch = in.getFinishedEpoch();
+  team.has_rehearsed = in.getHasRehearsed();
+  if (in.hasFault()) team.fault = ReadFault(in.getFault());
+  team.rehearsed = ReadResults(in.getRehearsed());
+  const auto fence = in.getFence();
+  team.fence = {fence.getDone(), std::string(fence.getResult().begin(), fence.getResult().end()),
+                ReadNumbers(fence.getReaders()), ReadResults(fence.getShares())};
+  team.may_have_stopped_early = in.getMayHaveStoppedEarly();
+  team.well = ReadNumbers(in.getWell());
+  team.rehearsing = ReadResults(in.getRehearsing());
+  const auto watchdog = in.getWatchdog();
+  team.watchdog = {absl::FromUnixMillis(watchdog.getSavedAtMs()),
+                   absl::Milliseconds(watchdog.getLongestMs()), watchdog.getSteps(),
+                   watchdog.getHangs()};
 }
 
 }  // namespace
@@ -104,6 +172,7 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   out.setIdHi(team.id.hi);
   out.setIdLo(team.id.lo);
   WriteTeamOptions(team.options, out);
+  WriteRankFacts(team, reader, out);
   out.setState(static_cast<uint8_t>(team.state));
   out.setEpoch(team.epoch);
   out.setPhase(static_cast<uint8_t>(team.phase));
@@ -162,6 +231,13 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
   team.options.resume = in.getResume();
   team.options.build = in.getBuild();
   team.options.run = in.getRun();
+  team.options.output_dir = in.getOutputDir();
+  team.options.may_differ = ReadTexts(in.getMayDiffer());
+  team.options.rehearse = in.getRehearse();
+  team.options.private_network = in.getPrivateNetwork();
+  team.options.fixed_sums = in.getFixedSums();
+  team.options.hang_limit = absl::Milliseconds(in.getHangLimitMs());
+  ReadRankFacts(in, team);
   team.state = static_cast<TeamStatus::State>(in.getState());
   team.epoch = in.getEpoch();
   team.phase = static_cast<TeamPhase>(in.getPhase());
@@ -205,6 +281,16 @@ void WriteNews(const NodeNews& news, compute::NodeNews::Builder out) {
   out.setAbsence(news.absence.c_str());
   out.setUsesCheckpoints(news.uses_checkpoints);
   out.setNodeLeaves(news.node_leaves);
+  out.setNode(news.node);
+  out.setUsesMpi(news.uses_mpi);
+  out.setUsesOutput(news.uses_output);
+  out.setMayHaveStoppedEarly(news.may_have_stopped_early);
+  if (news.fault) WriteFault(*news.fault, out.initFault());
+  out.setIsWell(news.is_well);
+  out.setFencesSeen(news.fences_seen);
+  out.setHasShare(news.fence.has_value());
+  if (news.fence) out.setShare(kj::arrayPtr(news.fence->data(), news.fence->size()).asBytes());
+  WriteResults(news.rehearsed, out.initRehearsed(news.rehearsed.size()));
   if (!news.done) return;
   auto done = out.initDone();
   done.setPhase(static_cast<uint8_t>(news.done->phase));
@@ -224,6 +310,15 @@ NodeNews ReadNews(compute::NodeNews::Reader in) {
   news.absence = ReadReason(in.getAbsence());
   news.uses_checkpoints = in.getUsesCheckpoints();
   news.node_leaves = in.getNodeLeaves();
+  news.node = in.getNode();
+  news.uses_mpi = in.getUsesMpi();
+  news.uses_output = in.getUsesOutput();
+  news.may_have_stopped_early = in.getMayHaveStoppedEarly();
+  if (in.hasFault()) news.fault = ReadFault(in.getFault());
+  news.is_well = in.getIsWell();
+  news.fences_seen = in.getFencesSeen();
+  if (in.getHasShare()) news.fence.emplace(in.getShare().begin(), in.getShare().end());
+  news.rehearsed = ReadResults(in.getRehearsed());
   if (const auto done = in.getDone(); in.hasDone()) {
     news.done = DiskChore{static_cast<TeamPhase>(done.getPhase()), ReadParts(done.getParts()),
                           ReadReason(done.getNote()), done.getRun()};

@@ -1,6 +1,7 @@
 #include "troupe/compute/teams/team_state.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/node/jobs.h"
@@ -12,6 +13,7 @@ namespace {
 
 // If all ranks have the same bug, a different one may be the first to crash each time.
 constexpr size_t kCrashedRanksMax = 2;
+constexpr size_t kRehearsedBytesMax = 1024;  // See Checkpoints::Rehearse().
 // A smaller cluster does not survive two deaths at once, so a third replica would gain nothing.
 constexpr size_t kNodesForThreeReplicas = 5;
 // The age of an epoch before a planned restart. It doubles with each such restart, so that a
@@ -21,8 +23,7 @@ constexpr Backoff kAgeForReturn{absl::Seconds(1), absl::Minutes(10)};
 }  // namespace
 
 std::string TeamNode::machine() const {
-  const auto host = address.starts_with("127.") ? "127" : address.substr(0, address.rfind(':'));
-  return absl::StrCat(host, "/", zone);
+  return address.starts_with("127.") ? "127.0.0.1" : address.substr(0, address.rfind(':'));
 }
 
 TeamCandidates TeamCandidates::Of(const ClusterState& map) {
@@ -42,6 +43,7 @@ absl::StatusOr<TeamState> TeamState::Start(Id128 id, TeamOptions options, TeamCa
   team.options = std::move(options);
   team.state = TeamStatus::State::kRunning;
   if (!team.options.save_dir.empty()) team.phase = TeamPhase::kOpening;
+  team.uses_output = !team.options.output_dir.empty();
   team.began = team.epoch_began = now;
   team.candidates = std::move(candidates);
   const auto& up = team.candidates.nodes;
@@ -102,30 +104,99 @@ bool TeamState::Apply(const NodeNews& news, absl::Time now) {
     Fail(news.failure, news.exit_code);
     return true;
   }
-  const auto before = std::pair(phase, has_notice);
-  uses_checkpoints |= news.uses_checkpoints;
-  has_notice |= news.node_leaves;
-  if (news.done && news.done->phase == phase) OnChoreDone(*news.done);
-  const bool has_saved = running() && stopping != Stopping::kAwaitsDisk && AddParts(news.parts);
+  const auto before = std::tuple(phase, has_notice, fault.has_value());
+  TakeFacts(news);
+  if (running() && news.done && news.done->phase == phase) OnChoreDone(*news.done);
+  if (running()) Decide(news, now);
   if (!running()) return true;
-  if (has_saved && stopping == Stopping::kAwaitsStep) stopping = Stopping::kAwaitsDisk;
-  for (const auto& [rank, text] : news.results) {
-    if (rank < node_of_rank.size()) results[rank] = text.substr(0, kRankResultBytesMax);
-    exit_code = std::max(exit_code, news.exit_code);
-  }
-  if (results.size() == node_of_rank.size()) {
-    OnAllFinished(news);
-  } else if (!news.interruption.empty()) {
-    OnInterruption(news, now);
-  } else if (has_saved && results.empty() && stopping == Stopping::kNo) {
-    OnStepSaved(now);
-  }
   if (unwritten.empty() && std::exchange(saved_awaits_disk, false)) unwritten = saved;
   if (running() && stopping == Stopping::kAwaitsDisk && unwritten.empty() &&
       results.size() < node_of_rank.size()) {
     Fail(absl::StrCat("it was stopped after step ", *saved_step()), kStoppedExitCode);
   }
-  return !running() || epoch != news.epoch || std::pair(phase, has_notice) != before;
+  return !running() || epoch != news.epoch ||
+         std::tuple(phase, has_notice, fault.has_value()) != before;
+}
+
+void TeamState::TakeFacts(const NodeNews& news) {
+  uses_checkpoints |= news.uses_checkpoints;
+  uses_mpi |= news.uses_mpi;
+  uses_output |= news.uses_output;
+  has_notice |= news.node_leaves;
+  may_have_stopped_early |= news.may_have_stopped_early;
+  for (const auto& [rank, text] : news.results) {
+    if (rank < node_of_rank.size()) results[rank] = text.substr(0, kRankResultBytesMax);
+    exit_code = std::max(exit_code, news.exit_code);
+  }
+  for (const auto& [rank, sums] : news.rehearsed) {
+    if (rank < node_of_rank.size()) rehearsing[rank] = sums.substr(0, kRehearsedBytesMax);
+  }
+  if (!fault) fault = news.fault;
+  const auto node =
+      static_cast<uint32_t>(std::ranges::find(nodes, news.node, &TeamNode::boot) - nodes.begin());
+  if (node == nodes.size()) return;
+  if (fault && news.is_well) well.insert(node);
+  fence.OnSeen(node, news.fences_seen);
+  if (!news.fence) return;
+  if (!options.private_network) return Fail(kWhyNotPrivate);
+  if (!fence.Add(node, news.fences_seen + 1, *news.fence, Machines().size())) {
+    Fail(absl::StrCat("the MPI library exchanges more than ", kFenceBytesMax,
+                      " bytes of addresses: use fewer ranks or network interfaces"));
+  }
+}
+
+void TeamState::Decide(const NodeNews& news, absl::Time now) {
+  const bool has_saved = stopping != Stopping::kAwaitsDisk && AddParts(news.parts);
+  if (!running()) return;
+  if (has_saved) watchdog.OnStep(epoch_began, now);
+  if (has_saved && stopping == Stopping::kAwaitsStep) stopping = Stopping::kAwaitsDisk;
+  if (results.size() == node_of_rank.size()) {
+    OnAllFinished(news, now);
+  } else if (!news.interruption.empty()) {
+    OnInterruption(news, now);
+  } else if (fault && well.size() == nodes.size()) {
+    OnFault(now);
+  } else if (rehearsing.size() == node_of_rank.size()) {
+    rehearsed = rehearsing;
+    Restart("the rehearsal goes back from the second checkpoint to the first", now);
+  } else if (has_saved && results.empty() && stopping == Stopping::kNo) {
+    OnStepSaved(now);
+  } else if (uses_checkpoints && phase == TeamPhase::kComputing) {
+    Watch(now);
+  }
+}
+
+void TeamState::OnFault(absl::Time now) {
+  if (!fault->crashed_rank) return Fail(fault->why, fault->exit_code);
+  OnInterruption({.interruption = fault->why,
+                  .exit_code = fault->exit_code,
+                  .crashed_rank = fault->crashed_rank},
+                 now);
+}
+
+void TeamState::Watch(absl::Time now) {
+  const absl::Duration limit = watchdog.Limit(options.hang_limit);
+  const absl::Duration silence = watchdog.Silence(epoch_began, now);
+  const std::string time = absl::FormatDuration(absl::Ceil(limit, absl::Seconds(1)));
+  if (silence > limit) {
+    const auto reason = absl::StrCat("the ranks seem to hang: they have saved no step for ", time,
+                                     " (--hang-limit)");
+    ++watchdog.hangs > TeamWatchdog::kHangsMax ? Fail(reason)
+                                               : OnInterruption({.interruption = reason}, now);
+  } else if (silence > std::max(limit / 4, 2 * watchdog.longest) && limit >= absl::Minutes(1)) {
+    warning = absl::StrCat(
+        "the ranks take unusually long for their next step; they start again if they save none "
+        "for ",
+        time, " (--hang-limit)");
+  }
+}
+
+std::vector<std::string> TeamState::Machines() const {
+  std::vector<std::string> machines;
+  for (const TeamNode& node : nodes) {
+    if (std::ranges::count(machines, node.machine()) == 0) machines.push_back(node.machine());
+  }
+  return machines;
 }
 
 // Right after a step, ranks can move without a loss of work.
@@ -160,16 +231,9 @@ bool TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
     saving[rank] = part;
   }
   if (saving.size() < node_of_rank.size()) return false;
-  uint64_t balance = 0;
-  for (const auto& [rank, part] : saving) balance += part.balance;
-  if (balance != 0) {
-    Fail(absl::StrCat(
-        "a message was on its way when the ranks saved step ", saving.begin()->second.step,
-        ", so a restart would lose it: receive all messages of a step before Save()"));
-    return false;
-  }
   saved = std::exchange(saving, {});
   saved_awaits_disk = !options.save_dir.empty();
+  has_rehearsed |= !std::exchange(rehearsed, {}).empty();
   // The first step after a crash is no progress yet: the program may crash after each Save().
   if (std::exchange(crashed, {}).empty()) setbacks = 0;
   return true;
@@ -187,7 +251,9 @@ std::optional<DiskChore> TeamState::ChoreOf(Boot node) const {
 }
 
 void TeamState::OnChoreDone(const DiskChore& chore) {
-  if (phase == TeamPhase::kClosing) return End(TeamStatus::State::kFinished);
+  if (phase == TeamPhase::kClosing) {
+    return chore.note.empty() ? End(TeamStatus::State::kFinished) : Fail(chore.note);
+  }
   if (phase == TeamPhase::kComputing) {
     for (const auto& [rank, part] : chore.parts) {
       if (unwritten.contains(rank) && unwritten[rank].step == part.step) unwritten.erase(rank);
@@ -203,16 +269,27 @@ void TeamState::OnChoreDone(const DiskChore& chore) {
   absl::StrAppend(&why, why.empty() ? "" : "; ", chore.note);
 }
 
-void TeamState::OnAllFinished(const NodeNews& news) {
-  if (options.save_dir.empty()) return End(TeamStatus::State::kFinished);
-  if (!news.interruption.empty()) {
+void TeamState::OnAllFinished(const NodeNews& news, absl::Time now) {
+  if (may_have_stopped_early) {
+    return OnInterruption({.interruption = "the ranks have ended after the notice of an eviction, "
+                                           "so their work does not count as finished"},
+                          now);
+  }
+  const bool publishes = uses_output && exit_code == 0;
+  if (options.save_dir.empty() && !publishes) return End(TeamStatus::State::kFinished);
+  const bool is_interrupted = !news.interruption.empty();
+  if (is_interrupted && !publishes) {
     warning = absl::StrCat("steps may remain in ", options.save_dir, ": ", news.interruption);
     return End(TeamStatus::State::kFinished);
   }
   if (exit_code == 0) saved_awaits_disk = false;
+  if (is_interrupted) unwritten.clear();
   if (saved_awaits_disk || !unwritten.empty()) return;
   if (exit_code != 0) return End(TeamStatus::State::kFinished);
-  phase = TeamPhase::kClosing;
+  if (std::exchange(phase, TeamPhase::kClosing) != TeamPhase::kClosing) finished_epoch = epoch;
+  if (!is_interrupted) return;
+  ++epoch;
+  Place(PresentNodes());
 }
 
 void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
@@ -234,6 +311,7 @@ void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
   ++setbacks;
   if (news.step_is_lost && saved_step() == restored_step) {
     saved.clear();
+    rehearsed.clear();
     unwritten.clear();
     if (options.save_dir.empty()) {
       reason += ", so the team starts from the beginning";
@@ -257,6 +335,11 @@ void TeamState::Restart(std::string reason, absl::Time now) {
   has_notice = stopping != Stopping::kNo;
   saving.clear();
   results.clear();
+  may_have_stopped_early = false;
+  fault.reset();
+  well.clear();
+  fence = {};
+  rehearsing.clear();
   Place(ShouldMove() ? std::vector<std::optional<size_t>>(options.ranks) : PresentNodes());
 }
 
@@ -271,6 +354,7 @@ void TeamState::End(TeamStatus::State end) {
   state = end;
   saving.clear();
   candidates = {};
+  fence = {};
 }
 
 std::optional<uint64_t> TeamState::saved_step() const {
@@ -281,12 +365,15 @@ std::optional<uint64_t> TeamState::saved_step() const {
 TeamStatus TeamState::Status() const {
   TeamStatus out;
   out.state = state;
-  out.restarts = static_cast<int>(epoch);
+  out.restarts = static_cast<int>(phase == TeamPhase::kClosing ? finished_epoch : epoch);
   out.saved_step = saved_step();
   out.restored_step = restored_step;
   out.warning = warning;
   out.exit_code = exit_code;
   out.uses_checkpoints = uses_checkpoints;
+  out.uses_mpi = uses_mpi;
+  out.uses_output = uses_output;
+  out.has_rehearsed = has_rehearsed;
   for (size_t rank = 0; rank < node_of_rank.size(); ++rank) out.nodes.push_back(NodeOf(rank).name);
   if (state == TeamStatus::State::kFinished) {
     for (const auto& [rank, text] : results) out.results.push_back(text);

@@ -6,12 +6,15 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "troupe/compute/blob.h"
 #include "troupe/compute/team.h"
+#include "troupe/compute/teams/team_fence.h"
+#include "troupe/compute/teams/team_watchdog.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -20,10 +23,15 @@ inline constexpr char kWhyNoRestart[] =
     "The program uses no checkpoints, so it was not started again. With --restart-anyway, it would "
     "start from the beginning, over the files that it has written.";
 
+inline constexpr char kWhyNotPrivate[] =
+    "MPI does not encrypt its messages, and accepts them from anybody. To run it on several "
+    "machines, use a network that only they can reach, such as a VPC or WireGuard, and say so with "
+    "--private-network (TeamOptions::private_network).";
+
 absl::Status CheckTeamOptions(const TeamOptions& options);  // Errors: InvalidArgument.
 
 struct TeamNode {
-  // Equal for nodes that can share memory.
+  // The host of the address. The ranks of one machine share memory.
   std::string machine() const;
 
   std::string name;
@@ -43,27 +51,31 @@ struct TeamCandidates {
 // The data that one rank has saved.
 struct RankPart {
   uint64_t step = 0;
-  Blob blob;  // None if the part is only in save_dir.
-  // Detects messages that were in flight at the checkpoint. It is the sum of the hashes of all
-  // messages that the rank had sent, minus the sum for those it had received. If no message was in
-  // flight, the balances of all ranks add up to zero.
-  uint64_t balance = 0;
+  Blob blob;            // None if the part is only in save_dir.
   uint64_t origin = 0;  // Differs for each team and epoch.
 };
 
-// Ranks start in kComputing. Only a team with a save_dir has the other phases, in which the node of
-// rank 0 looks for the newest step there, or removes all steps.
+// An error or a crash of a rank. It may be only the echo of a death, because MPI ends a rank whose
+// peer has vanished. So it counts only when all nodes with ranks have said that they are well.
+struct RankFault {
+  std::string why;
+  int exit_code = 1;
+  std::optional<uint32_t> crashed_rank = {};  // If set, the team may start again.
+};
+
+// Ranks start in kComputing. In the other phases, the node of rank 0 looks for the newest step in
+// save_dir, or publishes the output and removes all steps. A team without such work skips them.
 enum class TeamPhase : uint8_t { kComputing, kOpening, kClosing };
 
 // After Team::StopAfterNextStep(), the team waits for a step, and then for the disk to have it.
 enum class Stopping : uint8_t { kNo, kAwaitsStep, kAwaitsDisk };
 
-// Work of one node in save_dir.
+// Work of one node in save_dir or the output directory.
 struct DiskChore {
   TeamPhase phase;
   std::map<uint32_t, RankPart> parts =
       {};                 // The parts to write, or one of the step that was found.
-  std::string note = "";  // What was found, in words.
+  std::string note = "";  // What was found, in words. Or why the output is not to be trusted.
   uint64_t run = 0;       // The run that the team goes on with (TeamOptions::run).
 };
 
@@ -84,6 +96,15 @@ struct NodeNews {
   std::string absence = "";
   bool uses_checkpoints = false;
   bool node_leaves = false;  // A node with ranks drains, as after SIGTERM.
+  Boot node = 0;             // The sender.
+  bool uses_mpi = false;
+  bool uses_output = false;
+  bool may_have_stopped_early = false;  // A rank has finished after a notice.
+  std::optional<RankFault> fault = {};
+  bool is_well = false;  // It knows of TeamState::fault, and has lost no rank to a death.
+  uint32_t fences_seen = 0;
+  std::optional<std::string> fence = {};           // Its share of the next fence.
+  std::map<uint32_t, std::string> rehearsed = {};  // See TeamState::rehearsed.
 };
 
 struct TeamState {
@@ -92,7 +113,7 @@ struct TeamState {
                                          absl::Time now);
 
   // Applies the news of a node. Returns true if an epoch or phase has begun, the team has
-  // ended, or it has got notice.
+  // ended, or it has got notice or a fault.
   bool Apply(const NodeNews& news, absl::Time now);
   void Fail(std::string reason, int code = 1);
   void StopAfterNextStep();
@@ -101,11 +122,12 @@ struct TeamState {
   std::optional<uint64_t> saved_step() const;
   uint64_t origin() const { return id.lo + epoch; }
   const TeamNode& NodeOf(size_t rank) const { return nodes[node_of_rank[rank]]; }
+  std::vector<std::string> Machines() const;  // Those with ranks, by their first rank.
   TeamStatus Status() const;
   std::optional<DiskChore> ChoreOf(Boot node) const;
 
   Id128 id;
-  Id128 secret;  // Keys the connections between ranks. Clients never get it.
+  Id128 secret;  // Keys the names of sockets. Clients never get it.
   TeamOptions options;
   TeamStatus::State state = TeamStatus::State::kUnknown;
   uint32_t epoch = 0;
@@ -134,15 +156,31 @@ struct TeamState {
   std::map<uint32_t, std::string> results;
   std::map<uint32_t, RankPart> unwritten;  // Of the step that is on its way to save_dir.
   bool saved_awaits_disk = false;          // True if `saved` is to follow that step.
+  bool uses_mpi = false;
+  bool uses_output = false;
+  bool may_have_stopped_early = false;  // If so, the end of this epoch is not that of the team.
+  uint32_t finished_epoch = 0;     // In kClosing, a new epoch only gives the work to another node.
+  std::optional<RankFault> fault;  // The first of this epoch.
+  std::set<uint32_t> well;         // The nodes, as indexes, that have answered it.
+  TeamFence fence;
+  TeamWatchdog watchdog;
+  // The sums of each rank's second step. They are kept when the ranks go back to the first.
+  std::map<uint32_t, std::string> rehearsing;
+  std::map<uint32_t, std::string> rehearsed;
+  bool has_rehearsed = false;
 
  private:
+  void TakeFacts(const NodeNews& news);
+  void Decide(const NodeNews& news, absl::Time now);
+  void OnFault(absl::Time now);
+  void Watch(absl::Time now);
   std::vector<std::optional<size_t>> PresentNodes() const;
   void Place(const std::vector<std::optional<size_t>>& wanted);
   bool ShouldMove() const;
   bool AddParts(const std::map<uint32_t, RankPart>& parts);
   void OnStepSaved(absl::Time now);
   void OnChoreDone(const DiskChore& chore);
-  void OnAllFinished(const NodeNews& news);
+  void OnAllFinished(const NodeNews& news, absl::Time now);
   void OnInterruption(const NodeNews& news, absl::Time now);
   void Restart(std::string reason, absl::Time now);
   void End(TeamStatus::State end);

@@ -1,4 +1,4 @@
-# The actor of docs/guide/blobs.md.
+# The actor of modules/compute/docs/blobs.md.
 @0xa6c1f08e52d7b934;
 
 using Cxx = import "/capnp/c++.capnp";

@@ -1,4 +1,5 @@
-// The code of docs/guide/blobs.md: blobs in calls and in state. Also the files on a real disk.
+// The code of modules/compute/docs/blobs.md: blobs in calls and in state. Also the files on a real
+// disk.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

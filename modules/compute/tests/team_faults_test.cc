@@ -9,7 +9,6 @@
 #include "team_world.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/interceptor.h"
-#include "troupe/compute/bulk/bulk_connection.h"
 #include "troupe/compute/teams/team_codec.h"
 #include "troupe/membership/service/operator_call.h"
 
@@ -25,13 +24,8 @@ struct Witness {
   std::map<uint64_t, std::set<int>> saved_by;  // For each step, the ranks that have saved it.
 };
 
-// A computation whose exact result depends on every message and on the order of all additions.
+// A computation whose exact result depends on every step.
 void Simulate(Rank& me, uint64_t steps, Witness& witness) {
-  struct Halo {
-    int64_t run;
-    uint64_t step;
-    double value;
-  };
   std::vector<double> cells(40 + me.index(), 1.0 / (me.index() + 3));
   uint64_t step = me.Restore(cells).value_or(0);
   EXPECT_EQ(witness.restored.emplace(me.restarts(), step).first->second, step);
@@ -39,14 +33,8 @@ void Simulate(Rank& me, uint64_t steps, Witness& witness) {
     EXPECT_EQ(std::ssize(witness.saved_by[step]), me.size()) << "step " << step;
   }
   for (const uint64_t first = step; step < steps; ++step) {
-    Halo left;
-    Wire(me).Send((me.index() + 1) % me.size(), Halo{me.restarts(), step, cells.back()});
-    Wire(me).Receive((me.index() + me.size() - 1) % me.size(), left);
-    EXPECT_EQ(left.run, me.restarts()) << "a message of another run";
-    EXPECT_EQ(left.step, step);
-    double sum = left.value;
+    auto sum = static_cast<double>(step);
     for (double& cell : cells) sum += cell = std::sin(3 * cell + sum);
-    Wire(me).Sum(sum);
     cells[0] += sum;
     if (step == first) ++witness.working[me.restarts()];
     me.Sleep(absl::Milliseconds(40));
@@ -91,7 +79,6 @@ TEST(TeamFaults, RanksLeaveANodeThatDrainsWithoutRepeatingAStep) {
     int unused = 0;
     for (uint64_t step = me.Restore(unused).value_or(0); step < 4; me.Save(++step, unused)) {
       me.Sleep(absl::Seconds(5));
-      Wire(me).Barrier();
       if (me.index() == 0) done.push_back(step);
     }
   });
@@ -224,7 +211,7 @@ TEST(TeamFaults, AnOldTeamWaitsForTheNodesWithItsSavedStep) {
 }
 
 TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
-  TeamWorld world([](Rank& me) { Wire(me).Barrier(); });
+  TeamWorld world([](Rank&) {});
   sim::Cluster& cluster = world.cluster;
   cluster.Isolate("a");
   cluster.Pause("b");
@@ -236,47 +223,6 @@ TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
   ASSERT_TRUE(cluster.AwaitStable(absl::Minutes(1)));
   cluster.Run(absl::Seconds(5));
   EXPECT_EQ(world.Run({.ranks = 3}).nodes.size(), 3u);
-}
-
-TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
-  TeamWorld world([](Rank& me) { Wire(me).Barrier(); });
-  sim::Cluster& cluster = world.cluster;
-  const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, {1, 2}};
-  Host& stranger = ClientAccess(cluster.AddClient("stranger")).host();
-  std::vector<kj::Promise<void>> reads;
-  int closed = 0;
-  char byte;
-  for (int i = 0; i < 1500; ++i) {
-    auto stream = cluster.Await(DialBulk(stranger, cluster.AddressOf("a"), to)).stream;
-    auto read = stream->tryRead(&byte, 1, 1).attach(kj::mv(stream));
-    reads.push_back(
-        read.ignoreResult().catch_([](auto&&) {}).then([&] { ++closed; }).eagerlyEvaluate(nullptr));
-  }
-  cluster.Run(absl::Milliseconds(100));
-  EXPECT_GE(closed, 1500 - 1024);
-  EXPECT_EQ(world.Run({.ranks = 6}).restarts, 0);
-  cluster.Run(absl::Seconds(10));
-  EXPECT_EQ(closed, 1500);
-}
-
-TEST(TeamFaults, AStrangerWhoKnowsTheTeamCannotDialAsARank) {
-  TeamWorld world([](Rank& me) {
-    if (me.index() < 2)
-      Wire(me).messenger.Probe({1 - me.index()});  // Waits for ever. Rank 2 never dials.
-  });
-  sim::Cluster& cluster = world.cluster;
-  world.Start({.ranks = 3});
-  cluster.Run(absl::Seconds(1));
-  Client& stranger = cluster.AddClient("stranger");
-  auto status = cluster.Await(stranger.Get<compute::RankTeam>("crew").Status());
-  const TeamState team = ReadTeam(status.getTeam());
-  const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, team.id, 2, 0};
-  auto stream =
-      cluster.Await(DialPlainBulk(ClientAccess(stranger).host(), team.NodeOf(0).address, to));
-  char byte;
-  auto read = stream->tryRead(&byte, 1, 1).catch_([](kj::Exception&&) { return size_t{0}; });
-  EXPECT_EQ(cluster.Await(kj::mv(read), absl::Seconds(1)), 0u);
-  EXPECT_EQ(world.Status().state, TeamStatus::State::kRunning);
 }
 
 TEST(TeamCost, SavingAStepDoesNotMakeTheNodesReadTheListOfAllJobs) {
@@ -299,17 +245,6 @@ TEST(TeamCost, SavingAStepDoesNotMakeTheNodesReadTheListOfAllJobs) {
   EXPECT_LT(counter->lists, 30);
 }
 
-TEST(TeamFaults, RanksWhoseConnectionIsForgottenStartAgain) {
-  const auto expected = WithoutFaults(60, 3);
-  Simulation run(60);
-  run.world.Start({.ranks = 3});
-  run.world.cluster.Run(absl::Seconds(1));
-  run.world.cluster.world().ForgetConnections("a", "b");
-  run.world.cluster.world().ForgetConnections("b", "a");
-  EXPECT_TRUE(run.world.cluster.RunUntil([&] { return run.witness.working.size() > 1; }));
-  EXPECT_EQ(run.world.Wait().results, expected);
-}
-
 TEST(TeamFaults, ARankThatCatchesEverythingStillEnds) {
   int running = 0;
   TeamWorld world([&](Rank& me) {
@@ -319,7 +254,7 @@ TEST(TeamFaults, ARankThatCatchesEverythingStillEnds) {
       me.Sleep(absl::Hours(1));
     } catch (...) {
     }
-    Wire(me).Barrier();
+    me.Save(1, running);
     ADD_FAILURE() << "the rank goes on";
   });
   world.Start({.ranks = 3});
@@ -354,13 +289,13 @@ TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
 
 TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
   auto team = *TeamState::Start({1, 2}, {.ranks = 2}, {1, {{"a", 1, ""}, {"b", 2, ""}}}, {});
-  NodeNews old{{1, 2}, 0, "", {}, "", {{0, {5, {}, 0}}}, {{0, "old"}}};
+  NodeNews old{{1, 2}, 0, "", {}, "", {{0, {5, {}}}}, {{0, "old"}}};
   EXPECT_FALSE(team.Apply(old, {}));
   EXPECT_TRUE(team.Apply({{1, 2}, 0, "b is gone", {2, {{"a", 1, ""}}}, "", {}, {}}, {}));
   EXPECT_EQ(team.Status().nodes, (std::vector<std::string>{"a", "a"}));
   old.failure = "old";
   EXPECT_FALSE(team.Apply(old, {}));
-  EXPECT_FALSE(team.Apply({{1, 2}, 1, "", {}, "", {{1, {5, {}, 0}}}, {{1, "new"}}}, {}));
+  EXPECT_FALSE(team.Apply({{1, 2}, 1, "", {}, "", {{1, {5, {}}}}, {{1, "new"}}}, {}));
   EXPECT_TRUE(team.running());
   EXPECT_EQ(team.saved_step(), std::nullopt);
 }

@@ -7,9 +7,8 @@
 
 namespace troupe::team_restart_test {
 
-void Meet(Rank& me) {
+void Work(Rank& me) {
   for (int i = 0; i < 100; ++i) {
-    Wire(me).Barrier();
     me.Sleep(absl::Milliseconds(20));
   }
 }
@@ -20,7 +19,7 @@ void Meet(Rank& me) {
 // keeps running with the outdated map.
 TEST(TeamRestart, OneKillCausesOneRestartEvenIfTheMapIsLate) {
   for (const std::string victim : {"b", "c", "d", "e", "f", "g"}) {
-    TeamWorld world(Meet, {.nodes = {"a", "b", "c", "d", "e", "f", "g"}});
+    TeamWorld world(Work, {.nodes = {"a", "b", "c", "d", "e", "f", "g"}});
     world.Start({.ranks = 6, .nodes = {"b", "c", "d", "e", "f", "g"}});
     world.cluster.Run(absl::Seconds(1));
     ASSERT_EQ(world.cluster.Coordinator(), "a");
@@ -33,7 +32,7 @@ TEST(TeamRestart, OneKillCausesOneRestartEvenIfTheMapIsLate) {
 }
 
 TEST(TeamRestart, AfterARestartOfAllNodesTeamsRunOnceAnOperatorHasRecovered) {
-  TeamWorld world(Meet);
+  TeamWorld world(Work);
   sim::Cluster& cluster = world.cluster;
   world.Run({.ranks = 3});
   for (const auto& name : cluster.names()) cluster.PowerOff(name, SimDiskAfter::kKeep);

@@ -18,7 +18,6 @@ using ::testing::HasSubstr;
 void Count(Rank& me) {
   std::vector<uint64_t> sums(1, me.index());
   for (uint64_t step = me.Restore(sums).value_or(0) + 1; step <= 6; ++step) {
-    Wire(me).Barrier();
     me.Sleep(absl::Seconds(1));
     sums[0] += step;
     me.Save(step, sums);

@@ -13,7 +13,8 @@ struct Crew {
 
   TeamCandidates Up(std::string_view names) {
     TeamCandidates up{++map_version, {}};
-    for (char name : names) up.nodes.push_back({{name}, static_cast<Boot>(name), ""});
+    for (char name : names)
+      up.nodes.push_back({{name}, static_cast<Boot>(name), std::string{name, ':', '1'}});
     return up;
   }
   void Tell(NodeNews news, std::string_view up = "abcd") {
@@ -106,6 +107,67 @@ TEST(TeamState, ASlowDiskSkipsSteps) {
     crew.Tell({.done = crew.team.ChoreOf('a')});
   }
   EXPECT_FALSE(crew.team.ChoreOf('a'));
+}
+
+TEST(TeamState, AnErrorFailsTheTeamOnlyWhenAllNodesAreWell) {
+  Crew crew({.ranks = 2, .nodes = {"a", "b"}});
+  crew.Tell({.node = 'a', .fault = RankFault{"echo", 15}, .is_well = true});
+  crew.Tell({.node = 'c', .is_well = true});
+  EXPECT_TRUE(crew.team.running());
+  crew.Interrupt("acd");
+  EXPECT_EQ(crew.places(), "ac");
+  crew.Tell({.node = 'a', .fault = RankFault{"bug", 3}, .is_well = true});
+  EXPECT_TRUE(crew.team.running());
+  crew.Tell({.node = 'c', .fault = RankFault{"its echo", 15}, .is_well = true});
+  EXPECT_EQ(crew.team.Status().error, "bug");
+  EXPECT_EQ(crew.team.Status().exit_code, 3);
+}
+
+TEST(TeamState, AFenceGivesEachMachineTheSharesOfItsEpoch) {
+  Crew crew({.ranks = 2, .nodes = {"a", "b"}, .private_network = true});
+  crew.Tell({.node = 'b', .fence = "old"});
+  crew.Interrupt();
+  crew.Tell({.node = 'a', .fence = "A"});
+  EXPECT_EQ(crew.team.fence.done, 0u);
+  crew.Tell({.node = 'b', .fence = "B"});
+  crew.Tell({.node = 'a', .fence = "A"});  // It has not got the answer.
+  crew.Tell({.node = 'b', .fences_seen = 1, .fence = ""});
+  EXPECT_EQ(crew.team.fence.done, 1u);
+  EXPECT_EQ(crew.team.fence.result, "AB");
+  crew.Tell({.node = 'a', .fences_seen = 1});
+  EXPECT_EQ(crew.team.fence.result, "");
+  crew.Tell({.node = 'a', .fences_seen = 1, .fence = std::string(kFenceBytesMax + 1, 'x')});
+  EXPECT_FALSE(crew.team.running());
+}
+
+TEST(TeamState, ATeamThatSavesNoStepStartsAgainWithMorePatienceAndThenFails) {
+  Crew crew({});
+  crew.Tell({.uses_checkpoints = true});
+  for (int step = 0; step < 2; ++step) {
+    crew.now += absl::Minutes(2);
+    crew.Save();
+  }
+  for (uint32_t hangs = 0; hangs < 4; ++hangs) {
+    crew.now += absl::Minutes(20) * (1 << (2 * hangs));
+    crew.Tell({});
+    EXPECT_EQ(crew.team.epoch, hangs);
+    EXPECT_TRUE(crew.team.running());
+    crew.now += absl::Minutes(1) * (1 << (2 * hangs));
+    crew.Tell({});
+  }
+  EXPECT_TRUE(crew.team.Status().error.starts_with("the ranks seem to hang"));
+}
+
+TEST(TeamState, AnotherNodePublishesTheOutputIfTheFirstOneDies) {
+  Crew crew({.nodes = {"a"}, .output_dir = "out"});
+  crew.Tell({.results = {{0, "early"}}, .may_have_stopped_early = true});
+  crew.Tell({.results = {{0, "done"}}});
+  EXPECT_EQ(crew.team.ChoreOf('a').value().phase, TeamPhase::kClosing);
+  crew.Interrupt("b");
+  EXPECT_EQ(crew.team.finished_epoch, 1u);
+  crew.Tell({.done = crew.team.ChoreOf('b').value()}, "b");
+  EXPECT_EQ(crew.team.Status().results, std::vector<std::string>{"done"});
+  EXPECT_EQ(crew.team.Status().restarts, 1);
 }
 
 }  // namespace troupe::team_state_test

@@ -1,4 +1,4 @@
-// The code that docs/guide/teams.md shows.
+// The code that modules/compute/docs/teams.md shows.
 #include <gtest/gtest.h>
 
 #include "troupe/compute/program.h"

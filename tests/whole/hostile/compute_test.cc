@@ -21,7 +21,8 @@ class HostileComputeTest : public ::testing::TestWithParam<uint64_t> {
     return Mostly(tickets_.rbegin()[random_.Below(std::min<size_t>(tickets_.size(), 4))]);
   }
 
-  // Its results all differ. Volunteers that agree on a lie can win a vote (docs/guide/bags.md).
+  // Its results all differ. Volunteers that agree on a lie can win a vote
+  // (modules/compute/docs/bags.md).
   void Invent(compute::BagReport::Builder report) {
     const char* const names[] = {"eve", "a", "\x1b[2J"};
     report.setName(kj::StringPtr(names[random_.Below(3)]).asBytes());

@@ -44,7 +44,7 @@ copy_project "$here/../../../samples/own_module"
 build_project own_module
 "$here/own_module_test.sh" "$work/installed/bin/troupe" "$work/own_module/build/wall"
 "$work/installed/bin/troupe-mpicc" "$here/../../../modules/compute/tests/mpi/standard.c" -o "$work/mpi"
-"$work/installed/bin/troupe-mpiexec" -n 2 "$work/mpi"
+"$work/installed/bin/troupe-mpiexec" -n 2 --output "$work/mpi-output" "$work/mpi"
 # All libraries can go into a shared one.
 "$compiler" -shared -o "$work/troupe.so" -Wl,--whole-archive "$work"/installed/lib/libtroupe_*.a \
   -Wl,--no-whole-archive

@@ -32,7 +32,7 @@ package libtroupe-dev
 has bin/capnpc-troupe lib/libtroupe_{runtime,rpc,membership,actors,sim,testing}.a \
   lib/cmake/troupe/troupe-config.cmake lib/pkgconfig/troupe-{actors,client}.pc \
   include/troupe/actors/{main.h,troupe.capnp,troupe.capnp.h} share/troupe/new.sh \
-  share/troupe/new/CMakeLists.txt bin/troupe-mpicc lib/troupe/mpi/{lib/libtroupe_mpi.so,include/mpi.h}
+  share/troupe/new/CMakeLists.txt bin/troupe-mpicc lib/troupe/mpi/{lib/libtroupe_mpi.so,include/troupe_checkpoints.h}
 lacks bin/troupe
 lacks bin/troupe-postgres
 needs troupe-tools 'g\+\+' cmake make pkgconf capnproto libcapnp-dev libuv1-dev librocksdb-dev \

@@ -258,12 +258,6 @@ void RunCluster::SignalRanks(int signal) {
   }
 }
 
-void RunCluster::Tidy() {
-  for (const Node& node : nodes_) {
-    if (node.link != nullptr) node.link->Send({KeeperMessage::kTidy});
-  }
-}
-
 kj::Promise<void> RunCluster::Terminate() {
   constexpr auto kGrace = 2 * kj::SECONDS;
   if (!formed_ || options_.role != ProgramRole::kRank) return kj::READY_NOW;

@@ -48,8 +48,6 @@ class RunCluster {
   void GiveNotice() { has_notice_ = true; }
   bool has_notice() const { return has_notice_; }
   bool formed() const { return formed_; }
-  // Lets the keepers remove the journals of named files when they end.
-  void Tidy();
   // Passes SIGTERM on, and resolves after a short grace. Then this object can only be destroyed.
   kj::Promise<void> Terminate();
 

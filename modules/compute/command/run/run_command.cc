@@ -125,8 +125,6 @@ TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int
     const FinishedMark mark(options.team);
     if (!mark.Write()) console.Say("cannot write " + mark.path() + ", so --resume would run again");
   }
-  // A run that can be resumed needs its journals.
-  if (options.team.save_dir.empty() || (has_ended && end.exit_code == 0)) cluster.Tidy();
   if (signal != 0 || !cluster.has_notice()) return end;
   if (!has_ended) cluster.Terminate().wait(machine->wait_scope());
   if (end.exit_code == kStoppedExitCode) {
@@ -137,7 +135,8 @@ TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int
   return end;
 }
 
-// Enters the ranks' working directory in `here`, and creates the directory for saved steps.
+// Enters the ranks' working directory in `here`, and creates the directories for saved steps and
+// output.
 absl::Status PrepareDirectories(RunOptions& options, RunSurroundings& here) {
   const std::filesystem::path start = here.directory;
   std::error_code error;
@@ -147,22 +146,47 @@ absl::Status PrepareDirectories(RunOptions& options, RunSurroundings& here) {
       return absl::InvalidArgumentError("--wdir: there is no directory " + here.directory);
     }
   }
-  std::string& save_dir = options.team.save_dir;
-  if (save_dir.empty()) return absl::OkStatus();
-  save_dir = start / save_dir;
-  std::filesystem::create_directories(save_dir, error);
-  if (!error) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("--save-dir: cannot create ", save_dir, ": ", error.message()));
+  for (const auto& [flag, path] : {std::pair("--save-dir", &options.team.save_dir),
+                                   std::pair("--output", &options.team.output_dir)}) {
+    if (path->empty()) continue;
+    *path = start / *path;
+    std::filesystem::create_directories(*path, error);
+    if (!error) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(flag, ": cannot create ", *path, ": ", error.message()));
+  }
+  return absl::OkStatus();
+}
+
+// Tells what a run that has not ended well, or has not done what was asked, leaves behind.
+void ReportRemains(const RunOptions& options, const TeamStatus& end, Console& console) {
+  const bool is_done = end.state == TeamStatus::State::kFinished && end.exit_code == 0;
+  if (is_done && options.team.rehearse && !end.has_rehearsed) {
+    console.Say("nothing was rehearsed: --rehearse needs a run with two checkpoints");
+  }
+  const std::string& named = options.team.output_dir;
+  const auto current = std::filesystem::path(named.empty() ? options.directory : named) / "current";
+  if (std::error_code unknown;
+      !is_done && end.uses_output && std::filesystem::is_symlink(current, unknown)) {
+    console.Say("the files that the ranks have written so far are in " + current.string());
+  }
 }
 
 // Prints the results or the error after all output of the ranks. Returns the exit code.
-int Conclude(const TeamStatus& end, Console& console) {
+int Conclude(const RunOptions& options, const TeamStatus& end, Console& console) {
   for (const std::string& result : end.results) {
     if (!result.empty()) console.output.WriteLine(result);
   }
   if (end.state == TeamStatus::State::kFailed) console.Say("the team has failed: " + end.error);
+  ReportRemains(options, end, console);
   if (console.output.broken()) throw Failed("cannot write to the standard output");
+  if (end.state == TeamStatus::State::kFinished && options.links_mpi && !end.uses_mpi &&
+      end.nodes.size() > 1) {
+    throw Failed(
+        absl::StrCat(options.program,
+                     " is linked with MPI, but no rank has reached troupe by PMI-1 or PMIx: each "
+                     "has run as a world of one, or has ended before MPI_Init()"));
+  }
   // A shell sees only the lowest byte, and MPI_Abort(256) must not look like a success.
   return end.exit_code != 0 && end.exit_code % 256 == 0 ? 1 : end.exit_code;
 }
@@ -182,7 +206,7 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   if (!options.ok()) return RefuseArguments(options.status());
   InspectProgram(*options, here);
   // A team empties the directory before it tells that it has finished. If the cluster is lost in
-  // between, only the launcher still knows the run whose journals can set the named files back.
+  // between, only the launcher still knows the run whose output directory it goes on with.
   if (options->team.resume) options->team.run = SaveDir::RunIn(options->team.save_dir);
   std::random_device random;
   if (options->team.run == 0) options->team.run = uint64_t{random()} << 32 | random() | 1;
@@ -207,7 +231,7 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   }
   int signal = 0;
   const TeamStatus end = Launch(*options, *std::move(plan), console, signal);
-  if (signal == 0) return Conclude(end, console);
+  if (signal == 0) return Conclude(*options, end, console);
   std::signal(signal, SIG_DFL);
   std::raise(signal);  // So the shell knows that the run was interrupted.
   return 1;

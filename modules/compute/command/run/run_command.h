@@ -1,6 +1,6 @@
 // `troupe run`: starts a parallel program as a cluster of nodes, runs a team, and ends the nodes.
 //
-// The process of this command is called the launcher. See docs/guide/launch.md.
+// The process of this command is called the launcher. See modules/compute/docs/launch.md.
 #pragma once
 
 #include <string>

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -26,7 +25,7 @@
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/compute/node/keeper_notice.h"
 #include "troupe/compute/os/twin_process.h"
-#include "troupe/compute/ranks/node_channel.h"
+#include "troupe/compute/pmi/mpi_scratch.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {
@@ -83,31 +82,6 @@ class SecretDirectory {
   std::string path_;
 };
 
-// The journals that the ranks of this machine keep beside their named files (mpi/file_journal.h).
-// Each rank appends their paths to a file in the keeper's memory.
-class JournalList {
- public:
-  const std::string& path() const { return path_; }
-
-  void RemoveJournals() const {
-    std::ifstream list(path_);
-    for (std::string entry; std::getline(list, entry, '\0');) {
-      const std::filesystem::path journal = entry;
-      if (!journal.filename().string().starts_with(kJournalPrefix)) continue;
-      // If the run has failed before its restore, this folder has the only copy of a file.
-      std::error_code error;
-      std::filesystem::remove(journal / "kept", error);
-      if (error) continue;
-      // Other keepers remove the same journal, which may make a try fail.
-      for (int tries = 0; tries < 3; ++tries) std::filesystem::remove_all(journal, error);
-    }
-  }
-
- private:
-  const kj::AutoCloseFd file_{::memfd_create("journals", MFD_CLOEXEC)};
-  const std::string path_ = absl::StrCat("/proc/", ::getpid(), "/fd/", file_.get());
-};
-
 // For a process that is not a child of this one. Its parent may be stopped, and so leave a zombie.
 bool IsRunning(pid_t process) {
   std::ifstream file(absl::StrCat("/proc/", process, "/stat"));
@@ -122,13 +96,11 @@ class Keeper {
     unsent_ = "\n";                      // Ends the last line of a login script.
     Send({KeeperMessage::kHello, {kKeeperVersion}});
     ::setenv(kKeeperPidVariable, absl::StrCat(::getpid()).c_str(), 1);
-    ::setenv(kJournalListVariable, journals_.path().c_str(), 1);
     while (Flush() && !ending_ && orders_.fd() >= 0) Step();
     if (node_ != 0) {
       LetTasksExit();
       EndNode();
     }
-    if (tidies_) journals_.RemoveJournals();
     Flush();
   }
 
@@ -196,14 +168,14 @@ class Keeper {
       certificates_[order.field(0)] = order.field(1);
     } else if (order.kind == KeeperMessage::kInput) {
       input_.OnInput(order);
+    } else if (order.kind == KeeperMessage::kMpi) {
+      role_ = ChildRole::kNodeOfMpi;
     } else if (order.kind == KeeperMessage::kJoined) {
       directory_.Remove();
     } else if (order.kind == KeeperMessage::kKill && node_ != 0) {
       ::kill(-node_, SIGKILL);
     } else if (order.kind == KeeperMessage::kLeave && node_ != 0) {
       ::kill(node_, SIGINT);  // It would pass SIGTERM back to us.
-    } else if (order.kind == KeeperMessage::kTidy) {
-      tidies_ = true;
     } else if (order.kind == KeeperMessage::kSignal && node_ != 0) {
       SignalRanks(std::atoi(order.field(0).c_str()));
     }
@@ -263,7 +235,7 @@ class Keeper {
       if (absl::Status written = directory_.Write(certificates_); !written.ok()) return written;
       command.insert(command.end(), {"--certs", directory_.path()});
     }
-    auto child = StartProcess(command, ChildRole::kNode);
+    auto child = StartProcess(command, role_);
     if (!child.ok()) return child.status();
     node_ = child->pid;
     input_ = InputFeed(kj::mv(child->input));
@@ -278,6 +250,7 @@ class Keeper {
   int EndNode() {
     const int how = EndProcess(std::exchange(node_, 0));
     EndOwnChildren();
+    MpiScratch::Sweep();
     input_ = InputFeed();
     directory_.Remove();
     output_.Finish(Forward(KeeperMessage::kOutput));
@@ -291,8 +264,7 @@ class Keeper {
   std::string unsent_;
   bool ending_ = false;
   bool ends_with_node_ = false;  // The keeper itself has got SIGTERM.
-  bool tidies_ = false;
-  const JournalList journals_;
+  ChildRole role_ = ChildRole::kNode;
   kj::AutoCloseFd port_;
   std::string address_;
   std::map<std::string, std::string> certificates_;

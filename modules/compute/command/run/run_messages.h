@@ -15,7 +15,7 @@ namespace troupe {
 // A longer line of a node's output is forwarded in pieces.
 inline constexpr size_t kOutputLineBytesMax = 64 * 1024;
 inline constexpr size_t kKeeperMessageBytesMax = 8 * kOutputLineBytesMax;
-inline constexpr char kKeeperVersion[] = "3";
+inline constexpr char kKeeperVersion[] = "4";
 
 struct KeeperMessage {
   // The kinds of messages from the launcher to the keeper. Words in capitals name the fields.
@@ -26,12 +26,11 @@ struct KeeperMessage {
   static constexpr char kPrepare[] = "prepare";
   static constexpr char kVariable[] = "variable";        // NAME, VALUE: for the environment.
   static constexpr char kCertificate[] = "certificate";  // NAME, TEXT: a file for --certs.
-  static constexpr char kStart[] = "start";              // PROGRAM, ARGUMENT...: start the node.
-  static constexpr char kJoined[] = "joined";            // The node has read its certificates.
-  static constexpr char kKill[] = "kill";                // Send SIGKILL to the node.
-  static constexpr char kLeave[] = "leave";              // Let the node drain and exit.
-  static constexpr char kTidy[] =
-      "tidy";  // The run is over for good: remove its journals of files.
+  static constexpr char kMpi[] = "mpi";        // The ranks use MPI (ChildRole::kNodeOfMpi).
+  static constexpr char kStart[] = "start";    // PROGRAM, ARGUMENT...: start the node.
+  static constexpr char kJoined[] = "joined";  // The node has read its certificates.
+  static constexpr char kKill[] = "kill";      // Send SIGKILL to the node.
+  static constexpr char kLeave[] = "leave";    // Let the node drain and exit.
   static constexpr char kSignal[] = "signal";  // NUMBER: for the node's children.
   static constexpr char kInput[] = "in";  // OFFSET, TEXT: answers kWantsInput. Empty at the end.
 

@@ -33,7 +33,7 @@ constexpr MpirunFlag kMpirunFlags[] = {
     {"q", 0, "--quiet"},
     {"oversubscribe allow-run-as-root use-hwthread-cpus report-bindings bind-to-core", 0, ""},
     {"bind-to map-by prefix", 1, ""},
-    {"mca gmca", 2, ""},
+    {"mca gmca", 2, "--env"},
     {"rankfile rf rank-by bynode nolocal npersocket", 0, "", kPlacingAdvice},
     {"tag-output prepend-rank l output-filename", 0, "", "the ranks' output is passed on as it is"},
     {"stdin", 0, "", "rank 0 gets the standard input"},
@@ -84,6 +84,7 @@ absl::Status TranslateMpirunFlag(std::deque<std::string>& words) {
     parts.push_back(words.front());
   }
   parts.front() = flag->ours;
+  if (name.ends_with("mca") && parts.size() > 1) parts[1].insert(0, "OMPI_MCA_");
   if (!parts.front().empty()) {
     words.push_front(absl::StrJoin(parts, "="));
     return absl::OkStatus();

@@ -7,12 +7,14 @@
 
 #include "run_input_feed.h"
 #include "run_messages.h"
+#include "troupe/compute/pmi/pmi_server.h"
 #include "troupe/compute/program.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 int RunNodeOfCommand(std::vector<std::string> arguments) {
+  RunPmiServerIfAsked();
   const char* const text = std::getenv(kRankCommandVariable);
   const auto command = KeeperMessage::Decode(text == nullptr ? "" : text).fields;
   if (command.empty()) throw Failed("only `troupe run` uses this command");

@@ -16,14 +16,14 @@ namespace {
 constexpr int kNodesHereMax = 64;
 constexpr const char* kRunUsage = R"(usage: troupe run [-n RANKS] [FLAG]... PROGRAM [ARGUMENT]...
 
-Runs the ranks of PROGRAM, which is an MPI program, a troupe::Program or any command, with a node
-on each machine. If a rank or a node dies, a program with checkpoints goes on from its last saved
-step. The machines come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run
-here. This command is a preview: it may change within 1.x.
+Runs the ranks of PROGRAM, which is a program of MPICH or Open MPI, a troupe::Program or any command,
+with a node on each machine. If a rank or a node dies, a program with checkpoints goes on from its
+last saved step. The machines come from --hosts, --hostfile, or a Slurm allocation. Otherwise three
+nodes run here. This command is a preview: it may change within 1.x.
 
 )";
 constexpr const char* kRunExitCodes = R"(
-The common flags of mpirun work, too. Those that only tune, such as --bind-to and --mca, are ignored.
+The common flags of mpirun work, too. Those that only tune, such as --bind-to, are ignored.
 
 The exit code is that of the rank at fault, or of MPI_Abort(). Otherwise: 0 the team has finished;
 1 it has failed or could not start; 2 the command line or the list of machines is not valid;
@@ -68,8 +68,36 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
   flags.Number("restarts-max", team.restarts_max, {0, 1000},
                "How often the team may start again without saving a step.");
   flags.Add({"wait-limit", "DURATION", absl::FormatDuration(team.wait_limit), "a time such as 30s",
-             "How long a rank may wait for another rank."},
+             "How long a rank may wait for the others to save a step."},
             [&team](const std::string& value) { return ReadTime(value, team.wait_limit); });
+  flags.Add({"hang-limit", "DURATION", "", "a time such as 30m",
+             "A program with checkpoints starts again if it saves no step for so long. The default "
+             "is ten times its slowest step, and at least 10m."},
+            [&team](const std::string& value) {
+              return ReadTime(value, team.hang_limit) && team.hang_limit >= absl::Seconds(1);
+            });
+}
+
+void AddOutputFlags(Flags& flags, TeamOptions& team) {
+  flags.Add({"output", "DIR", "", "a path without a comma",
+             "The output directory, which is part of each checkpoint, and which all machines must "
+             "share. The ranks write below it, where MPIX_Output_directory() and $TROUPE_OUTPUT "
+             "say, and their files move to DIR at the end. The default is the working directory."},
+            [&team](const std::string& value) {
+              team.output_dir = value;
+              return !value.empty() && value.find(',') == value.npos;
+            });
+  flags.Add(
+      {"may-differ", "PATTERN", "", "a pattern such as '*.log'",
+       "Output files that a replay need not repeat, such as logs with times. May be repeated."},
+      [&team](const std::string& value) {
+        team.may_differ.push_back(value);
+        return !value.empty();
+      });
+  flags.Switch(
+      "rehearse", team.rehearse,
+      "Goes back from the second checkpoint to the first, and fails unless the program then "
+      "reaches the same memory and files again. That finds a variable that is not protected.");
 }
 
 void AddMachineFlags(Flags& flags, RunOptions& options) {
@@ -97,6 +125,9 @@ void AddMachineFlags(Flags& flags, RunOptions& options) {
 }
 
 void AddNetworkFlags(Flags& flags, RunOptions& options) {
+  flags.Switch("private-network", options.team.private_network,
+               "Declares that only trusted machines can reach the network. An MPI program needs it "
+               "to run on several machines, because MPI does not encrypt.");
   flags.Text("certs", "DIR", options.certs,
              "Uses the certificates that `troupe certs DIR` has made. By default, nodes on other "
              "machines get new certificates for this run.");
@@ -169,6 +200,7 @@ void AddKillFlags(Flags& flags, std::vector<PlannedKill>& kills) {
 Flags RunFlags(RunOptions& options) {
   Flags flags;
   AddTeamFlags(flags, options.team);
+  AddOutputFlags(flags, options.team);
   AddMachineFlags(flags, options);
   AddNetworkFlags(flags, options);
   AddNodeFlags(flags, options);

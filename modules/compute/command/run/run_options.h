@@ -32,6 +32,8 @@ struct RunOptions {
   TeamOptions team = {
       .ranks = 0, .wait_limit = absl::Hours(24), .restart_without_checkpoints = false};
   std::vector<std::string> code_files;  // The files of which TeamOptions::build is the hash.
+  bool links_mpi = false;               // One of them is an executable that is linked with an MPI.
+  bool needs_mpi = false;               // The same, or a script or argument that names mpi4py.
   // Slurm and Kubernetes kill a job 30 seconds after SIGTERM.
   absl::Duration grace = absl::Seconds(25);
   RunMachines machines;  // From --hosts.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "run_keeper.h"
 #include "run_node.h"
+#include "troupe/compute/teams/team_state.h"
 #include "troupe/runtime/shell_word.h"
 
 namespace troupe {
@@ -75,6 +76,7 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
             "--overlap",
             "--whole",
             "--cpu-bind=none",
+            "--mpi=none",
             "/bin/sh",
             "-c",
             script,
@@ -112,11 +114,12 @@ absl::StatusOr<std::vector<KeeperMessage>> VariableOrders(const RunOptions& opti
   return orders;
 }
 
-// The nodes share the directory for saved steps. Those of a troupe::Program also share the working
-// directory, and each argument that may be a path to another place.
+// The nodes share the directories for saved steps and output. Those of a troupe::Program also share
+// the working directory, and each argument that may be a path to another place.
 std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSurroundings& here) {
   std::vector<std::string> flags;
   if (!options.team.save_dir.empty()) flags.push_back("--shared-dirs=" + options.team.save_dir);
+  if (!options.team.output_dir.empty()) flags.push_back("--shared-dirs=" + options.team.output_dir);
   if (options.role == ProgramRole::kRank) return flags;
   flags.push_back("--shared-dirs=.");
   for (std::string path : options.team.arguments) {
@@ -168,12 +171,17 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
                PlaceNodes(machines->size(), nodes_min),
                {},
                std::ranges::all_of(*machines, IsLoopbackMachine)};
+  if (options.needs_mpi && machines->size() > 1 && !plan.on_loopback &&
+      !options.team.private_network) {
+    return absl::InvalidArgumentError(kWhyNotPrivate);
+  }
   for (size_t i = 0; i < plan.machine_of_node.size(); ++i) {
     const RunMachine& machine = plan.machines[plan.machine_of_node[i]];
     PlannedNode node{
         absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + machine.name,
         KeeperCommand(options, here, starter, machine), *variables, NodeCommand(options, plan, i)};
     node.command.insert(node.command.end(), shared.begin(), shared.end());
+    if (options.needs_mpi) node.orders.push_back({KeeperMessage::kMpi});
     node.orders.push_back({KeeperMessage::kPrepare,
                            {plan.on_loopback ? "" : machine.name, here.directory,
                             absl::StrCat(options.first_port), absl::StrCat(options.last_port)}});

@@ -5,12 +5,14 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -22,9 +24,9 @@ namespace troupe {
 namespace {
 
 constexpr size_t kPipeReadBytes = 65536;
-// LineReader::Finish() reads at most this many times, which is enough to empty a full pipe (1 MiB).
-// Any further bytes come from a process that the child has left behind.
-constexpr int kLastReadsMax = 16;
+// LineReader::Finish() reads at most this many times, which is enough to empty a full pipe or
+// terminal. Any further bytes come from a process that the child has left behind.
+constexpr int kLastReadsMax = 32;
 
 struct PipeEnds {
   bool Open() {
@@ -34,6 +36,15 @@ struct PipeEnds {
   bool OpenAsSocket() {
     int ends[2];
     return ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0 && Own(ends);
+  }
+  bool OpenAsTerminal() {
+    read = kj::AutoCloseFd(::posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC));
+    if (read.get() < 0 || ::unlockpt(read) != 0) return false;
+    write = kj::AutoCloseFd(::ioctl(read, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC));
+    termios mode;
+    if (::tcgetattr(write, &mode) != 0) return false;
+    ::cfmakeraw(&mode);
+    return ::tcsetattr(write, TCSANOW, &mode) == 0;
   }
   bool Own(const int* ends) {
     read = kj::AutoCloseFd(ends[0]);
@@ -109,9 +120,12 @@ absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& comm
   for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
   PipeEnds input, output, errors, failure;
-  const bool opened = (role == ChildRole::kNode ? input.OpenAsSocket() : input.Open()) &&
-                      output.Open() && errors.Open() && failure.Open();
-  const pid_t dies_with = role == ChildRole::kNode ? ::getpid() : 0;
+  const bool is_node = role != ChildRole::kKeeper;
+  const bool opened =
+      (is_node ? input.OpenAsSocket() : input.Open()) &&
+      ((role == ChildRole::kNodeOfMpi && output.OpenAsTerminal()) || output.Open()) &&
+      errors.Open() && failure.Open();
+  const pid_t dies_with = is_node ? ::getpid() : 0;
   const pid_t pid = opened ? ::fork() : -1;
   if (pid < 0) return CannotStart(command.front(), errno);
   int error = 0;

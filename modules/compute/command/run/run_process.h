@@ -53,7 +53,9 @@ struct StartedProcess {
 };
 
 // A node is killed if the caller dies, and its standard input is a socket (run_input_feed.h).
-enum class ChildRole : uint8_t { kKeeper, kNode };
+// The ranks of an MPI program write to a pseudo-terminal, as under Open MPI's mpirun. With a pipe,
+// they would buffer more than a line, which would mix their lines, and lose their last words.
+enum class ChildRole : uint8_t { kKeeper, kNode, kNodeOfMpi };
 
 // Starts a program. A name without '/' is searched in PATH. Errors: Unavailable, naming the
 // program.

@@ -26,18 +26,14 @@ std::optional<Executable> FindExecutable(const std::string& name, const RunOptio
   return std::nullopt;
 }
 
-// With another MPI, each process would take itself for the only rank.
-absl::Status CheckOwnMpi(const std::string& name, const Executable& executable) {
-  for (const std::string& library : executable.libraries) {
-    if (!library.starts_with("libmpi.so") && !library.starts_with("libmpich") &&
-        !library.starts_with("libmpi_mpifh") && !library.starts_with("libmpifort")) {
-      continue;
-    }
-    return absl::InvalidArgumentError(
-        absl::StrCat(name, " is linked with another MPI (", library,
-                     "): build it with troupe-mpicc or troupe-mpicxx, or insist with --as rank"));
-  }
-  return absl::OkStatus();
+bool LinksLibrary(const Executable& executable, std::initializer_list<const char*> prefixes) {
+  return std::ranges::any_of(executable.libraries, [&](const std::string& library) {
+    return std::ranges::any_of(prefixes, [&](const char* one) { return library.starts_with(one); });
+  });
+}
+
+bool LinksAnMpi(const Executable& executable) {
+  return LinksLibrary(executable, {"libmpi.so", "libmpi_", "libmpich", "libmpifort"});
 }
 
 bool IsCode(const std::filesystem::path& path) {
@@ -76,10 +72,24 @@ void InspectProgram(RunOptions& options, const RunSurroundings& here) {
   }
   const std::string code = ReadCode(options.code_files);
   options.team.build = HashOfCode(code);
+  const auto names = [&code](const char* word) { return code.find(word) != code.npos; };
   // The functions of a troupe::Program are written for restarts.
-  options.team.restart_without_checkpoints |= options.role == ProgramRole::kNode ||
-                                              code.find("MPIX_Restore") != code.npos ||
-                                              code.find("troupe_checkpoints") != code.npos;
+  TeamOptions& team = options.team;
+  team.restart_without_checkpoints |=
+      options.role == ProgramRole::kNode || names("MPIX_Restore") || names("troupe_checkpoints");
+  bool links_checkpoints = false;
+  for (const std::string& path : options.code_files) {
+    const Executable executable = here.read_executable(path).value_or(Executable());
+    options.links_mpi |= LinksAnMpi(executable);
+    links_checkpoints |= LinksLibrary(executable, {"libtroupe_mpi"});
+  }
+  options.needs_mpi = options.links_mpi || names("mpi4py") ||
+                      std::ranges::any_of(team.arguments, [](const std::string& word) {
+                        return word.find("mpi4py") != word.npos;
+                      });
+  // A script may have its checkpoints in a module that is not known here.
+  team.fixed_sums = !options.links_mpi || links_checkpoints || team.restart_without_checkpoints ||
+                    !team.save_dir.empty() || !team.output_dir.empty();
 }
 
 bool HasCodeChanged(const RunOptions& options) {
@@ -106,13 +116,12 @@ absl::StatusOr<RunOptions> ResolveProgram(RunOptions options, const RunSurroundi
     return absl::InvalidArgumentError(
         "all ranks run the same command: if \":\" is an argument of it, insist with --as rank");
   }
-  absl::Status own = CheckOwnMpi(name, *program);
-  // After env or valgrind, the real program is an argument.
-  for (const std::string& word : options.team.arguments) {
-    if (word.find('/') == word.npos) continue;
-    own.Update(CheckOwnMpi(word, FindExecutable(word, options, here).value_or(Executable())));
+  if (LinksLibrary(*program, {"libtroupe_mpi"}) && !LinksAnMpi(*program)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(name,
+                     " is linked with troupe's library, but with no MPI: troupe no longer has its "
+                     "own, so build it again with troupe-mpicc, or insist with --as rank"));
   }
-  if (!own.ok()) return own;
   return options;
 }
 

@@ -10,6 +10,7 @@ void TeamReport::OnStatus(const TeamStatus& status, size_t deaths) {
   saved_step_.OnStatus(status, deaths);
   if (status.state != TeamStatus::State::kFailed) ReportStart(status);
   if (!status.warning.empty() && status.warning != last_.warning) console_.Say(status.warning);
+  if (status.has_rehearsed && !last_.has_rehearsed) console_.Say("the rehearsal has passed");
   if (status.state == TeamStatus::State::kRunning) ReportReplicas(status);
   last_ = status;
 }
@@ -29,6 +30,9 @@ void TeamReport::ReportStart(const TeamStatus& status) {
   console_.Say(absl::StrCat("the team starts again from ",
                             step ? absl::StrCat("step ", *step) : "the beginning", " (restart ",
                             status.restarts, "); what it has printed since then appears again"));
+  if (status.uses_mpi && status.uses_checkpoints && !status.uses_output && last_.restarts == 0) {
+    console_.Say("the ranks use no output directory, so no file is set back");
+  }
 }
 
 void TeamReport::ReportReplicas(const TeamStatus& status) {

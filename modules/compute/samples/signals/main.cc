@@ -2,7 +2,7 @@
 //
 //   troupe run -n 1 troupe-signals --picture signals.svg
 //
-// The search prints the command that starts the volunteers. See docs/guide/bags.md.
+// The search prints the command that starts the volunteers. See modules/compute/docs/bags.md.
 #include <iostream>
 
 #include "absl/strings/str_cat.h"

@@ -1,6 +1,7 @@
 // Each rank takes a random walk, and rank 0 writes the sum of all positions to walk.csv.
 #include <mpi.h>
 #include <stdio.h>
+#include <troupe_checkpoints.h>
 #include <unistd.h>
 
 int main(int argc, char** argv) {
@@ -8,11 +9,11 @@ int main(int argc, char** argv) {
   MPI_Init(&argc, &argv);
   MPI_Comm_rank(MPI_COMM_WORLD, &rank);
 
-  FILE* csv = NULL;
+  MPIX_Enter_output();  // All files in this directory are part of each checkpoint.
   if (rank == 0) {
-    MPIX_Protect_file("walk.csv");
-    csv = fopen("walk.csv", "w");
+    FILE* csv = fopen("walk.csv", "w");
     fprintf(csv, "step,sum\n");
+    fclose(csv);
   }
 
   struct {
@@ -29,12 +30,15 @@ int main(int argc, char** argv) {
     usleep(5000);  // Stands for real work.
     long sum;
     MPI_Reduce(&walk.position, &sum, 1, MPI_LONG, MPI_SUM, 0, MPI_COMM_WORLD);
-    if (rank == 0) fprintf(csv, "%ld,%ld\n", (long)step, sum);
+    if (rank == 0) {
+      FILE* csv = fopen("walk.csv", "a");
+      fprintf(csv, "%ld,%ld\n", (long)step, sum);
+      fclose(csv);  // No file may be open for writing at a checkpoint.
+    }
 
     int ends_soon;
     MPIX_Should_save(&ends_soon);
     if (++step % 100 == 0 || ends_soon) MPIX_Save(step);
   }
-  if (rank == 0) fclose(csv);
   return MPI_Finalize();
 }

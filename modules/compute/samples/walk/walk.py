@@ -8,9 +8,10 @@ from mpi4py import MPI
 import troupe_checkpoints as checkpoints
 
 world = MPI.COMM_WORLD
+checkpoints.enter_output()
 if world.rank == 0:
-    csv = checkpoints.open("walk.csv", "w")
-    print("step,sum", file=csv)
+    with open("walk.csv", "w") as csv:
+        print("step,sum", file=csv)
 
 step, (dice, position) = checkpoints.restore((random.Random(world.rank), 0))
 while step < 400:
@@ -18,7 +19,8 @@ while step < 400:
     time.sleep(0.005)  # Stands for real work.
     total = world.allreduce(position)
     if world.rank == 0:
-        print(f"{step},{total}", file=csv)
+        with open("walk.csv", "a") as csv:
+            print(f"{step},{total}", file=csv)
     step += 1
     if checkpoints.should_save() or step % 100 == 0:
         checkpoints.save(step, (dice, position))

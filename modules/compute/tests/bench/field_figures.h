@@ -15,8 +15,6 @@ struct FieldSettings {
   std::string text;  // The file whose words are counted. If empty, the benchmark makes a text.
 };
 
-void MeasureMessages(const FieldSettings& settings, Report& report);
-
 void AddBlobFetch(troupe::Program& program);
 void MeasureBlob(const FieldSettings& settings, Report& report);
 

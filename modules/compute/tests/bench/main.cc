@@ -16,7 +16,6 @@ namespace {
 
 constexpr char kFieldUsage[] = R"(usage: ./dev bench field [FIGURE]... [FLAG]...
 
-  messages     round trips, streams and all-reduces of an MPI program, beside Open MPI
   blob         256 MiB from another node, beside raw TCP
   tasks        empty tasks per second
   words        word count on one and more cores, beside a plain loop
@@ -31,8 +30,7 @@ struct Figure {
   const char* name;
   void (*measure)(const FieldSettings&, Report&);
 };
-constexpr Figure kFigures[] = {{"messages", MeasureMessages},
-                               {"blob", MeasureBlob},
+constexpr Figure kFigures[] = {{"blob", MeasureBlob},
                                {"tasks", MeasureTasks},
                                {"words", MeasureWordCount},
                                {"recovery", MeasureRecovery}};

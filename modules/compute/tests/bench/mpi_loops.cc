@@ -1,67 +1,51 @@
-// An MPI program for two ranks, which is built both with troupe and with Open MPI. It prints the
-// figures of messages_figure.cc, one on each line, and aborts if a result is wrong.
+// mpi_loops STEPS: the MPI program of mpi_bench.py. Each step relaxes a strip of cells, exchanges
+// its edges, and reduces a sum. If troupe-mpicxx builds it, it saves every 2000 steps. Rank 0
+// prints the time, by the clock that all processes share, after the first step and after the last.
 #include <mpi.h>
+#include <unistd.h>
 
-#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <vector>
 
 namespace {
 
-int rank;
-
-// Returns the mean seconds of step(i), with i = 1, 2, ... A further tenth of the steps warms up.
-double Seconds(int steps, auto step) {
-  int i = 0;
-  while (i < steps / 10) step(++i);
-  MPI_Barrier(MPI_COMM_WORLD);
-  const double began = MPI_Wtime();
-  while (i < steps / 10 + steps) step(++i);
-  MPI_Barrier(MPI_COMM_WORLD);
-  return (MPI_Wtime() - began) / steps;
-}
-
-void Pass(std::vector<double>& data, int from, int stamp) {
-  if (rank == from) {
-    data.back() = stamp;
-    MPI_Send(data.data(), data.size(), MPI_DOUBLE, 1 - from, 0, MPI_COMM_WORLD);
-  } else {
-    MPI_Recv(data.data(), data.size(), MPI_DOUBLE, from, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
-    if (data.back() != stamp) MPI_Abort(MPI_COMM_WORLD, 1);
-  }
-}
-
-double RoundTripSeconds() {
-  std::vector<double> data(1);
-  return Seconds(50'000, [&](int i) {
-    Pass(data, 0, i);
-    Pass(data, 1, -i);
-  });
-}
-
-double StreamBytesPerSecond(int bytes) {
-  std::vector<double> data(bytes / sizeof(double));
-  return bytes / Seconds((1 << 29) / bytes, [&](int i) { Pass(data, 0, i); });
-}
-
-double AllReduceSeconds(int bytes, int steps) {
-  std::vector<double> mine(bytes / sizeof(double), rank + 1), sums(mine.size());
-  const double seconds = Seconds(steps, [&](int) {
-    MPI_Allreduce(mine.data(), sums.data(), mine.size(), MPI_DOUBLE, MPI_SUM, MPI_COMM_WORLD);
-  });
-  if (std::ranges::count(sums, 3) != std::ssize(sums)) MPI_Abort(MPI_COMM_WORLD, 1);
-  return seconds;
+void Say(int rank, const char* what) {
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  if (rank != 0) return;
+  std::printf("%s %.6f %d %d\n", what, std::chrono::duration<double>(now).count(), ::getpid(),
+              ::getppid());
+  std::fflush(stdout);
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  int rank = 0, ranks = 0;
   MPI_Init(&argc, &argv);
   MPI_Comm_rank(MPI_COMM_WORLD, &rank);
-  for (double figure : {RoundTripSeconds() * 1e6, StreamBytesPerSecond(64 << 10) / 1e9,
-                        StreamBytesPerSecond(4 << 20) / 1e9, AllReduceSeconds(8, 50'000) * 1e6,
-                        AllReduceSeconds(16 << 20, 20) * 1e3}) {
-    if (rank == 0) std::printf("%.9g\n", figure);
+  MPI_Comm_size(MPI_COMM_WORLD, &ranks);
+  std::vector<double> cells(1 << 16, rank + 1.0);
+  int64_t step = 0;
+#ifdef TROUPE_MPI
+  MPIX_Protect(0, cells.data(), cells.size() * sizeof(double));
+  MPIX_Restore(&step);
+#endif
+  for (const int64_t first = step; step < std::atol(argv[1]);) {
+    MPI_Sendrecv(&cells.back(), 1, MPI_DOUBLE, (rank + 1) % ranks, 0, cells.data(), 1, MPI_DOUBLE,
+                 (rank + ranks - 1) % ranks, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+    double sum = 0;
+    for (size_t i = 1; i < cells.size(); ++i) sum += cells[i] = (cells[i - 1] + cells[i]) / 2;
+    MPI_Allreduce(MPI_IN_PLACE, &sum, 1, MPI_DOUBLE, MPI_SUM, MPI_COMM_WORLD);
+    if (step++ == first) Say(rank, "begun");
+#ifdef TROUPE_MPI
+    int soon = 0;
+    MPIX_Should_save(&soon);
+    if (step % 2000 == 0 || soon) MPIX_Save(step);
+#endif
   }
+  Say(rank, "ended");
   return MPI_Finalize();
 }

@@ -1,6 +1,4 @@
 // The time from `kill -9` of a node until all ranks are at work again.
-#include <mpi.h>
-
 #include <algorithm>
 #include <chrono>
 #include <stdexcept>
@@ -25,14 +23,13 @@ double ClockSeconds() {
 }
 
 // Runs in each rank (process of a parallel job). Loops until a node dies and the ranks restart.
-// After the restart, waits for the other ranks, and sets the present time as the rank's result.
+// After the restart, sets the present time as the rank's result.
 void MakeSteps(troupe::Rank& me) {
   std::vector<uint64_t> state(kStateBytes / sizeof(uint64_t));
   for (uint64_t step = me.Restore(state).value_or(0);; ++step) {
     if (state.back() != step || (me.restarts() > 0 && step == 0)) {
       throw std::runtime_error("a rank has not got its saved state back");
     }
-    MPI_Barrier(MPI_COMM_WORLD);
     if (me.restarts() > 0) return me.SetResult(absl::StrFormat("%.6f", ClockSeconds()));
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     if (++state.back() % kStepsPerSave == 0) me.Save(step + 1, state);

@@ -1,8 +1,5 @@
 // The node program of parallel_test.cc. Its ranks and tasks use every feature that passes data
-// between threads: messages, checkpoints, blobs and a client.
-#include <mpi.h>
-
-#include <algorithm>
+// between threads: checkpoints, blobs and a client.
 #include <string>
 #include <vector>
 
@@ -16,19 +13,17 @@ uint64_t Measure(troupe::TaskContext& task, troupe::Blob blob) {
   return task.Wait(task.blobs().Get(blob)).size();
 }
 
-// In each step, each rank stores a blob, and a task measures it. The result is the sum of all
-// sizes.
+// In each step, each rank stores a blob, and a task measures it. The result is the sum of the
+// rank's sizes.
 void MeasureBlobs(troupe::Rank& me) {
   constexpr uint64_t kSteps = 40;
   const troupe::Bag bag(me.client(), "measure");
   me.Wait(bag.Open());
-  std::vector<uint64_t> sums(20000);  // Large enough for the ways of large messages.
+  std::vector<uint64_t> sums(20000);
   for (uint64_t step = me.Restore(sums).value_or(0); step < kSteps; ++step) {
     const std::vector blobs = {me.Wait(me.blobs().Put(std::string(1000 * (step + 1), 'x')))};
     const auto size = me.Wait(bag.Map<uint64_t>(blobs, step * me.size() + me.index()));
-    std::vector<uint64_t> sizes(sums.size(), size[0]);
-    MPI_Allreduce(MPI_IN_PLACE, sizes.data(), sizes.size(), MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
-    std::ranges::transform(sums, sizes, sums.begin(), std::plus());
+    for (uint64_t& sum : sums) sum += size[0];
     me.Save(step + 1, sums);
     me.Sleep(absl::Milliseconds(20));
   }

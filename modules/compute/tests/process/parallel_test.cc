@@ -56,7 +56,7 @@ TEST(ParallelProcesses, ATeamWithTasksAndBlobsSurvivesAKillAndADrain) {
   cluster.Kill(1, SIGTERM);
   ASSERT_TRUE(run_until([&] { return status().state != TeamStatus::State::kRunning; }));
 
-  const std::string sum = std::to_string(4 * 1000 * (40 * 41 / 2));
+  const std::string sum = std::to_string(1000 * (40 * 41 / 2));
   EXPECT_EQ(status().results, std::vector(4, sum)) << status().error;
   EXPECT_THAT(EndNodes(cluster), ::testing::IsEmpty());
   if (!HasFailure()) std::filesystem::remove_all(directory);

@@ -1,103 +1,129 @@
-// The MPI program that files_test.sh starts. It writes named files in all the usual ways, and never
-// flushes them. Its argument, if any, is a habit or a mistake of the program.
-//
-// Each step takes 5 ms. It saves each 20th step, or never if the file "rarely" exists, and also
-// when MPIX_Should_save() says so. Rank 0 creates the file "at.STEP" at each tenth step, and waits
-// after step 150 while the file "hold" exists.
+// The MPI program of files_test.sh. It does 60 steps, saves every tenth, and writes its files in
+// the way that its argument names. With DIE_AT=STEP, rank 0 kills itself at that step, once. With
+// HOLD_AT=STEP, the ranks wait there while the file "hold" exists.
 #include <fcntl.h>
-#include <mpi.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <troupe_checkpoints.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
 #include <string>
-#include <vector>
+#include <thread>
+#include <utility>
 
 namespace {
 
-volatile std::sig_atomic_t stops = 0;
+std::string way, start_directory, buffer;
+int rank = 0, ranks = 0;
+uint64_t dice = 1, forgotten = 1;
+std::atomic<int> told_to_stop = 0;
 
-bool Exists(const char* path) { return ::access(path, F_OK) == 0; }
-
-std::string Named(const std::string& name) {
-  const std::string path = "files/" + name;
-  MPIX_Protect_file(path.c_str());
-  return path;
+long NumberIn(const char* variable) {
+  return std::getenv(variable) ? std::atol(std::getenv(variable)) : -1;
+}
+void Put(const char* path, const char* mode, const std::string& text) {
+  FILE* const file = std::fopen(path, mode);
+  if (file == nullptr) std::exit(2);
+  std::fputs(text.c_str(), file);
+  std::fclose(file);
+}
+void Shell(const std::string& command) {
+  if (std::system(command.c_str()) != 0) std::exit(2);
 }
 
-void Append(const std::string& path, const std::string& text) {
-  std::ofstream(path, std::ios::app) << text;
+void SetUp() {
+  if (way == "chdir" && (::mkdir("out", 0777) != 0 || ::chdir("out") != 0)) std::exit(2);
+  Put("rows", "w", "step value\n");
+  if (way == "best") Put("best", "w", "none\n");
+  if (way == "tidy") Shell("touch scratch; mkdir empty");
+  if (way == "tidy" && ::symlink((start_directory + "/input").c_str(), "input") != 0) std::exit(2);
+  if (way.starts_with("large")) Shell("echo first >large; truncate -s 64M large");
+  if (way == "open") std::fopen("rows", "a");
+  if (way == "mapped") {
+    const int file = ::open("rows", O_RDWR);
+    ::mmap(nullptr, 1, PROT_WRITE, MAP_SHARED, file, 0);
+    ::close(file);
+  }
+  if (way == "child") ::popen("exec gzip >rows.gz", "w");
+}
+
+void Write(int64_t step) {
+  const std::string number = std::to_string(step);
+  buffer += number + " " + std::to_string((way == "variable" ? forgotten : dice) >> 40) + "\n";
+  if (way == "pipe") Shell("echo " + number + " | gzip -n >>rows.gz");
+  if (way != "buffer" || step % 12 == 11) Put("rows", "a", std::exchange(buffer, ""));
+  if (way == "count") Put("rows", "r+", number);
+  if (way == "best" && step == 7) Put("best", "w", number);
+  if (way == "times") Put("log", "a", std::to_string(::getpid()) + "\n");
+  if (way == "tidy" && step == 5) Shell("rm scratch");
+  if (way == "tidy" && step == 35) Shell("mv rows rows.1");
+  if (way == "large-changed" && step == 35) Put("large", "r+", "other");
+}
+
+// Returns false if the program stops early.
+bool Step(int64_t step) {
+  if (rank == 0) Write(step);
+  if (rank == ranks - 1) Put("latest", "w", "step " + std::to_string(step));
+  if (way == "top" && step % 10 == 0) MPIX_Save(step);
+  if (rank == 0 && step == NumberIn("DIE_AT") &&
+      ::mkdir((start_directory + "/died").c_str(), 0700) == 0) {
+    std::raise(SIGKILL);
+  }
+  if (step == NumberIn("HOLD_AT")) {
+    std::fprintf(stderr, "rank %d holds at %d\n", rank, ::getpid());
+    while (!told_to_stop && ::access((start_directory + "/hold").c_str(), F_OK) == 0)
+      ::usleep(10'000);
+    if (rank == ranks - 1) Put("latest", "w", "step " + std::to_string(step));
+  }
+  dice = dice * 6364136223846793005u + 1;
+  forgotten = forgotten * 6364136223846793005u + 1;
+  if (way == "hidden") dice ^= forgotten & 4;
+  ::usleep(std::max(NumberIn("PAUSE_US"), 0L));
+  int stop = told_to_stop;
+  MPI_Allreduce(MPI_IN_PLACE, &stop, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
+  if (stop && rank == 0) Put("rows", "a", "stopped early\n");
+  return stop == 0;
+}
+
+void TakeSigtermBySigwait() {
+  static sigset_t term;
+  ::sigaddset(&term, SIGTERM);
+  ::pthread_sigmask(SIG_BLOCK, &term, nullptr);
+  std::thread([] {
+    int number = 0;
+    ::sigwait(&term, &number);
+    told_to_stop = 1;
+  }).detach();
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  way = argc > 1 ? argv[1] : "good";
+  start_directory = ::get_current_dir_name();
+  if (way == "sigwait") TakeSigtermBySigwait();
+  if (way == "handler") std::signal(SIGTERM, [](int) { told_to_stop = 1; });
   MPI_Init(&argc, &argv);
-  const std::string habit = argc > 1 ? argv[1] : "";
-  int rank, ranks;
   MPI_Comm_rank(MPI_COMM_WORLD, &rank);
   MPI_Comm_size(MPI_COMM_WORLD, &ranks);
-  const std::string own = "." + std::to_string(rank);
-  std::fprintf(stderr, "rank %d is %d\n", rank, ::getpid());
-
-  std::FILE* stdio = std::fopen(("files/stdio" + own).c_str(), "w");
-  std::fputs("header\n", stdio);
-  Named("stdio" + own);
-  std::vector<std::ofstream> streams;
-  for (const char* name : {"moved", "stream"})
-    streams.emplace_back(Named(name + own)) << "header\n";
-  const int raw = ::open(Named("raw" + own).c_str(), O_WRONLY | O_CREAT | O_EXCL, 0644);
-  const std::string shared = Named("shared");  // It exists before the run.
-  if (raw < 0) MPI_Abort(MPI_COMM_WORLD, 9);
-  if (habit == "handles-sigterm") std::signal(SIGTERM, [](int) { stops = 1; });
-  if (habit == "compresses") ::creat(Named("log.gz").c_str(), 0644);
-
-  uint64_t sum = rank;
+  if (way == "early") std::fopen("log", "w");
+  if (way != "elsewhere") MPIX_Enter_output();
+  if (rank == 0) SetUp();
   int64_t step = 0;
-  MPIX_Protect(0, &sum, sizeof sum);
+  MPIX_Protect(0, &dice, sizeof dice);
   MPIX_Restore(&step);
   if (rank == 0) std::fprintf(stderr, "begins at step %d\n", static_cast<int>(step));
-  if (habit == "truncate") stdio = std::freopen(("files/stdio" + own).c_str(), "w", stdio);
-  const auto save_if_due = [&] {
-    int wanted;
-    MPIX_Should_save(&wanted);
-    if (wanted && rank == 0) std::fprintf(stderr, "is asked to save\n");
-    if (wanted || (step % 20 == 0 && !Exists("rarely"))) MPIX_Save(step);
-    return wanted != 0;
-  };
-  while (step < 200) {
-    std::fprintf(stdio, "step %d\n", static_cast<int>(step));
-    streams[0] << "step " << step << "\n";
-    if (habit == "saves-at-top") save_if_due();
-    MPI_Allreduce(MPI_IN_PLACE, &sum, 1, MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
-    sum = sum * 31 + step + rank;
-    const std::string line = std::to_string(sum) + "\n";
-    std::fputs(line.c_str(), stdio);
-    for (std::ofstream& stream : streams) stream << line;
-    if (::write(raw, line.data(), line.size()) < 0) MPI_Abort(MPI_COMM_WORLD, 9);
-    if (step % ranks == rank) Append(shared, line);
-    if (rank == 1) Append(Named("part" + std::to_string(step / 30)), line);
-    if (rank == 0 && step % 10 == 0) Append("at." + std::to_string(step), "");
-    ::usleep(5000);
-    while (step == 150 && Exists("hold")) ::usleep(20'000);
-    if (rank == 0 && step == 10 && habit == "is-fenced" && !Exists("fenced")) {
-      Append("fenced", "");
-      for (const auto& entry : std::filesystem::recursive_directory_iterator("files")) {
-        if (entry.path().filename() == "lock") std::filesystem::remove(entry);
-      }
-      Append("files/ghost", line);
-    }
+  if (rank == 0 && way == "header") Put("rows", "a", "a header\n");
+  while (step < 60 && Step(step)) {
+    int soon = 0;
+    MPIX_Should_save(&soon);
     ++step;
-    if (habit == "handles-sigterm") {
-      int any = stops;
-      MPI_Allreduce(MPI_IN_PLACE, &any, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
-      if (any) break;
-    }
-    if (habit != "saves-at-top" && save_if_due() && habit == "stops-when-asked") break;
+    if (way != "top" && (step % 10 == 0 || soon)) MPIX_Save(step);
   }
-  MPI_Finalize();
-  std::fputs("end\n", stdio);
+  return MPI_Finalize();
 }

@@ -1,37 +1,39 @@
 #!/usr/bin/env bash
-# files_test.sh TROUPE PROGRAM [CASE...]: whatever happens to a run of files_program.cc, its named
-# files must equal those of an undisturbed run. TROUPE_SEEDS=A..B sets the random faults.
+# files_test.sh TROUPE PROGRAM [CASE...]: whatever happens to a run of files_program.cc, its output
+# directory must equal that of an undisturbed run, or the run must fail and name the file.
 source "$(dirname "$0")/lib.sh"
 await_seconds=120 # Each saved step waits for the disk.
 
-prepare() {
-  rm -rf files steps at.* rarely
-  mkdir files
-  echo "from an earlier run" >files/shared
+# calm WAY: without troupe's launcher, the program writes into its working directory.
+calm() {
+  rm -rf expected files steps died hold
+  mkdir expected
+  (cd expected && "../$program" "$1" 2>"$err") || fail "the program fails by itself"
 }
-prepare
-run 0 -n 2 "$program"
-mv files expected
-[[ $(wc -l <expected/shared) == 201 ]] || fail "lines are missing"
-
-# start ARGUMENT...: the run cannot end before finish is called.
+same() { diff -r expected files >"$out" || fail "other files for: $*"; }
+# killed CODE WAY FLAG...: rank 0 dies at step 37.
+killed() {
+  calm "$2"
+  DIE_AT=37 run "$1" -n 2 --output files "${@:3}" "$program" "$2"
+  says "^begins at step [23]0"
+}
+# start WAY FLAG...: the ranks wait at step 25 until finish is called.
 start() {
+  calm "$1"
   touch hold
-  "$troupe" run -n 2 "$@" "$program" ${habit:+"$habit"} >"$out" 2>"$err" &
+  : >"$err"
+  HOLD_AT=25 "$troupe" run -n 2 --output files "${@:2}" "$program" "$1" >"$out" 2>"$err" &
   launcher=$!
+  await holds 1
 }
+holds() { (($(grep -c "^rank . holds" "$err") >= 2 * $1)); }
 exits() {
   local code=0
   rm -f hold
   wait "$launcher" 2>/dev/null || code=$?
   ((code == $1)) || fail "exit code $code, not $1"
 }
-finish() {
-  exits 0
-  diff -r expected files >"$out" || fail "other files"
-}
-pid_of_rank() { sed -n "s/^rank $1 is //p" "$err" | tail -n 1; }
-starts() { (($(grep -c "^begins at" "$err") >= $1)); }
+pid_of_rank() { sed -n "s/^rank $1 holds at //p" "$err" | tail -n 1; }
 family() {
   local child
   echo "$1"
@@ -40,183 +42,132 @@ family() {
 # The keeper of a node, and all below it.
 machine_of() { family "$(sed -n 's/^PPid:\s*//p' "/proc/$(pid_of "$1")/status")"; }
 
-survives_random_kills_and_evictions() {
-  local seed victims
-  for ((seed = ${seeds%..*}; seed <= ${seeds#*..}; ++seed)); do
-    RANDOM=$seed case="seed $seed"
-    prepare
-    start
-    await test -e at.$((RANDOM % 15 * 10))
-    sleep "0.0$((RANDOM % 5))"
-    case $((seed % 3)) in
-      0) victims=$(pid_of_rank $((RANDOM % 2))) ;;
-      1) victims=$(pid_of n$((RANDOM % 2 + 1))) ;;
-      2) victims=$(machine_of n$((RANDOM % 2 + 1))) ;;
-    esac
-    # shellcheck disable=SC2086
-    kill -$((seed % 2 ? 9 : 15)) $victims 2>/dev/null || true
-    finish
+a_restart_gives_the_files_of_an_undisturbed_run() {
+  for way in best pipe count large; do
+    killed 0 $way
+    same $way
   done
 }
 
-starts_from_the_beginning_without_a_step() {
-  prepare
-  touch rarely
-  start --save-dir steps
-  await test -e at.70
-  kill -9 "$(pid_of_rank 1)"
-  await starts 2
-  kill -9 "$launcher"
-  exits 137
-  await nothing_left
-  start --save-dir steps --resume
-  finish
-  says "begins at step 0"
+the_working_directory_is_the_default() {
+  calm chdir
+  mkdir files
+  DIE_AT=37 run 0 -n 2 --wdir files "$home/$program" chdir
+  rmdir files/died
+  mv files/latest files/out # Only rank 0 changes its directory.
+  same chdir
 }
 
-nodes() { echo "$(pid_of n1) $(pid_of n2) $(pid_of n3)"; }
+files_may_be_renamed_removed_and_linked() {
+  calm tidy
+  rm expected/input
+  mkdir files
+  echo precious | tee files/input >expected/input
+  DIE_AT=37 run 0 -n 2 --wdir files "$home/$program" tidy
+  rmdir files/died
+  same tidy
+}
 
-# The program saves only when it is asked to. Its step is so long that nodes would have the time to
-# drain, after which none would take a checkpoint.
-uses_the_notice_of_an_eviction() {
-  local whom
-  for whom in "pid_of n2" "echo \$launcher" nodes "family \$launcher"; do
-    prepare
-    touch rarely
-    start --save-dir steps
-    await test -e at.150
-    # shellcheck disable=SC2046
-    kill -TERM $(eval "$whom")
-    await grep -q "n2 has got SIGTERM, and leaves\|SIGTERM: the team stops" "$err"
-    sleep 0.5
-    rm hold
-    if [[ $whom != *n2 ]]; then
-      exits 143
-      says "the team has stopped after step [1-9]"
-      start --save-dir steps --resume
-    fi
-    finish
-    says "begins at step [1-9]"
+a_replay_that_differs_ends_with_an_error_and_both_versions() {
+  for way in variable buffer header; do
+    killed 1 $way
+    says "other bytes than before it: rows from byte [0-9]+ on"
+    [[ $(<files/latest) == "step 59" ]] || fail "$way has not run to its end"
+    cmp -n "$(stat -c %s files/rows.before-restart)" {expected/rows,files/rows.before-restart} >"$out" ||
+      fail "the first version is lost"
   done
+  killed 1 top
+  says "saves the restored step [23]0 again, but has changed"
 }
 
-a_finished_run_is_not_resumed() {
-  prepare
-  start --save-dir steps --resume
-  finish
-  start --save-dir steps --resume
-  finish
-  says "has already finished"
-  run 0 -n 2 --save-dir steps --resume echo another
-  prints $'another\nanother'
-  run 0 -n 2 --save-dir steps echo another
-  prints $'another\nanother'
+a_log_with_times_can_be_exempted() {
+  killed 0 times --may-differ 'lo?'
+  cmp {expected,files}/rows || fail "other rows"
 }
 
-warns_of_the_output_of_an_abandoned_run() {
-  prepare
-  start --save-dir steps
-  await test -e at.10
-  kill -INT "$launcher"
-  exits 130
-  rm -r steps files/raw.*
-  run 0 -n 2 "$program"
-  says "files/shared may have output of a run that has not finished"
+a_large_file_that_changes_late_is_named() {
+  rm -rf files died
+  DIE_AT=37 run 1 -n 2 --output files "$program" large-changed
+  says "the output file large cannot be restored: it was changed in place"
 }
 
-a_rank_that_wakes_up_late_writes_nothing() {
-  prepare
-  start
-  await test -e at.50
-  local frozen
-  frozen=$(machine_of n2)
-  # shellcheck disable=SC2086
-  kill -STOP $frozen
-  await starts 2
-  # shellcheck disable=SC2046
-  kill -CONT $(tail -n 1 <<<"$frozen")
-  await grep -q "^State:.*Z" "/proc/$(tail -n 1 <<<"$frozen")/status"
-  # shellcheck disable=SC2086
-  kill -CONT $frozen 2>/dev/null || true
-  finish
+an_open_file_is_named() {
+  for way in open mapped child; do
+    run 1 -n 2 --output files "$program" $way
+    says "the output file rows(.gz)? is open for writing at MPIX_(Restore|Save)"
+  done
+  says "written so far are in .*files/current"
+  [[ -s files/current/rows ]] || fail "the link leads nowhere"
 }
 
-# The program fences itself, because no test can pause a rank without a signal.
-a_rank_that_is_fenced_opens_no_file() {
-  prepare
-  habit=is-fenced start
-  finish
-  says "has lost the journal"
+files_outside_the_directory_fail_the_run() {
+  run 1 -n 1 "$program" early
+  says "the file log is open for writing at .* is not in the output directory"
+  run 1 -n 1 --output files "$program" elsewhere
+  says "written nothing into the output directory"
 }
 
-# The loop writes a line before it saves: at step 60 by itself, or else because it is asked to.
-a_loop_may_save_at_its_top() {
-  prepare
-  habit=saves-at-top start
-  await test -e at.70
-  kill -9 "$(pid_of_rank 1)"
-  finish
-  says "begins at step [1-9]"
-
-  prepare
-  touch rarely
-  habit=saves-at-top start
-  await test -e at.10
-  kill -TERM "$(pid_of_rank 1)"
-  await test -e at.150
-  kill -9 "$(pid_of_rank 1)"
-  finish
-  says "begins at step [1-9]"
+a_rehearsal_finds_a_forgotten_variable() {
+  calm good
+  run 0 -n 2 --output files --rehearse "$program"
+  says "^begins at step 10"
+  says "the rehearsal has passed"
+  same good
+  run 1 -n 2 --output files --rehearse "$program" variable
+  says "at step 20, the output file rows differs after a restart from step 10"
+  run 1 -n 2 --output files --rehearse "$program" hidden
+  says "at step 20, the memory with the id 0 differs"
 }
 
 a_program_that_stops_early_has_not_finished() {
-  local way
-  for way in handles-sigterm stops-when-asked; do
-    prepare
-    habit=$way start
-    await test -e at.30
-    kill -TERM "$(pid_of_rank 1)"
-    finish
-    says "does not count as finished"
+  for way in sigwait handler; do
+    start $way
+    # shellcheck disable=SC2046
+    if [[ $way == sigwait ]]; then kill $(machine_of n1); else kill "$(pid_of_rank 0)"; fi
+    rm hold
+    exits 0
+    says "the team starts again"
+    same $way
   done
 }
 
-# A team that has finished empties the directory, and its cluster may be lost before it says so.
-a_resumed_run_remembers_its_files_without_the_directory() {
-  prepare
-  start --save-dir steps
-  await test -e at.30
-  kill -9 "$launcher"
-  exits 137
-  await nothing_left
-  start --save-dir steps --resume
-  await test -e at.150
-  await starts 1
-  kill -STOP "$(pid_of n1)" "$(pid_of n2)" "$(pid_of n3)"
-  rm -r steps/*
-  kill -9 "$(pid_of n1)" "$(pid_of n2)" "$(pid_of n3)"
-  finish
-  says "begins at step 0"
+a_stopped_run_is_resumed_with_its_files() {
+  PAUSE_US=20000 start count --save-dir steps
+  kill "$launcher"
+  await grep -q "stops after its next saved step" "$err"
+  exits 143
+  run 0 -n 2 --output files --save-dir steps --resume "$program" count
+  says "^begins at step [1-9]"
+  same count
+  run 0 -n 2 --output files --save-dir steps --resume "$program" count
+  says "already finished"
+  same count
 }
 
-fails_if_a_compressed_file_is_open_at_a_step() {
-  prepare
-  run 1 -n 2 "$program" compresses
-  says "the state of its compressor"
+a_rank_that_thaws_changes_nothing() {
+  start good
+  local rank
+  rank=$(pid_of_rank 1)
+  # Neither a node nor a keeper can end the rank of a frozen machine.
+  mapfile -t frozen < <(machine_of n2)
+  kill -STOP "${frozen[@]}"
+  await holds 2
+  rm hold
+  await test -e files/rows
+  kill -CONT "$rank"
+  await grep -qE '^State:\s+Z' "/proc/$rank/status"
+  same good
+  kill -CONT "${frozen[@]}" 2>/dev/null || true
+  exits 0
+  same good
 }
 
-fails_if_a_file_cannot_be_set_back() {
-  local harm
-  for harm in "rm files/raw.1:has only 0 of its" "sed -i 5s/./x/ files/raw.1:have changed since then" "true:may only grow"; do
-    prepare
-    habit=$([[ $harm != true* ]] || echo truncate) start
-    await test -e at.150
-    ${harm%:*}
-    kill -9 "$(pid_of_rank 0)"
-    await grep -q "starts again\|has failed" "$err"
-    exits 1
-    says "${harm#*:}"
-  done
+a_hang_is_noticed() {
+  start good --hang-limit 5s
+  await grep -q "the ranks seem to hang: they have saved no step for 5s" "$err"
+  exits 0
+  says "^begins at step 20"
+  same good
 }
 
 run_cases "$@"

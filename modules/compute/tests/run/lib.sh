@@ -16,6 +16,7 @@ cd "$home"
 ulimit -c 0
 seeds=${TROUPE_SEEDS:-1..6}
 unset SLURM_JOB_NODELIST WORD TROUPE_SEEDS
+export OMPI_MCA_pml=ob1 # Spares Open MPI the search for fast networks.
 export TMPDIR=$work/tmp PATH=$work/bin:$PATH RUN_TEST=$work
 program="./my program" out=$work/out err=$work/err
 

@@ -4,8 +4,8 @@
 // standard input. After step 50 it prints "holds at PID", and waits while the file "hold" exists.
 // Then rank 1 does what the argument says: crash, crash-once, vanish-once, exit or abort. With
 // "return", rank 1 ends with 5, and with "late-SIGNAL" by that signal, both after MPI_Finalize().
-#include <mpi.h>
 #include <sys/stat.h>
+#include <troupe_checkpoints.h>
 #include <unistd.h>
 
 #include <cmath>

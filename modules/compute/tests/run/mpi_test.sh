@@ -26,11 +26,6 @@ passes_exit_codes_on() {
   prints "$expected"
 }
 
-a_wrapper_may_close_inherited_descriptors() {
-  run 0 -n 4 bash -c 'fd=$TROUPE_RANK_CHANNEL; (exec {fd}>&-; "$0"); exit' "$program" <input
-  prints "$expected"
-}
-
 a_wrapper_may_hide_how_its_rank_has_ended() {
   run 0 -n 4 sh -c '"$0" vanish-once | cat' "$program" <input
   prints "$expected"
@@ -63,7 +58,7 @@ trap 'echo saved; kill -9 $$' TERM
 halt
 while :; do sleep 0.1 & wait; done
 END
-  start --hosts a:2,b:2 sh listener
+  start --private-network --hosts a:2,b:2 sh listener
   local signal halts=1 code=0
   for signal in USR1 USR2 USR1; do
     kill -$signal "$launcher"
@@ -140,8 +135,8 @@ survives_kills_of_a_rank_and_a_node() {
   says "rank 0 begins at step [45]0"
 }
 
-survives_a_kill_on_two_machines_with_tls() {
-  start --hosts a:2,b:2
+survives_a_kill_of_nodes_with_tls() {
+  start --private-network --hosts a:2,b:2
   kill -9 "$(pid_of n3)"
   await holds 2
   finish
@@ -169,7 +164,7 @@ goes_on_from_the_save_dir_in_the_next_run() {
 }
 
 starts_a_lost_cluster_on_the_machines_that_answer() {
-  start --hosts a:2,b,c --save-dir steps
+  start --private-network --hosts a:2,b,c --save-dir steps
   await has_saved steps
   touch "$work"/down.{a,b}
   kill -9 "$(<"$work/ssh.a")" "$(<"$work/ssh.b")"
@@ -184,10 +179,10 @@ starts_a_lost_cluster_on_the_machines_that_answer() {
 
 starts_without_a_dead_machine_if_the_others_have_room() {
   touch "$work/down.gone"
-  run 0 -n 4 --hosts gone:2,b:2,c:2 "$program" <input
+  run 0 -n 4 --private-network --hosts gone:2,b:2,c:2 "$program" <input
   prints "$expected"
   says "node n1 on gone cannot be reached: .*No route to host"
-  run 1 -n 5 --hosts gone:2,b:2,c:2 "$program"
+  run 1 -n 5 --private-network --hosts gone:2,b:2,c:2 "$program"
 }
 
 ends_nodes_that_stand_still() {

@@ -171,7 +171,7 @@ TEST(RunOptions, UnderstandsTheFlagsOfMpirun) {
       "--env D --map-by ppr:3:node -wdir /w -machinefile f --np=5 --map-by :OVERSUBSCRIBE p -f");
   ASSERT_TRUE(options.ok()) << options.status();
   EXPECT_EQ(Shown(options->machines), "a:2 b:1");
-  EXPECT_THAT(options->variables, ElementsAre("A=1", "B=2", "C", "D"));
+  EXPECT_THAT(options->variables, ElementsAre("OMPI_MCA_btl=self", "A=1", "B=2", "C", "D"));
   EXPECT_EQ(options->ranks_per_machine, 3);
   EXPECT_EQ(options->directory, "/w");
   EXPECT_EQ(options->hostfile, "f");
@@ -185,15 +185,15 @@ TEST(RunProgram, IsANodeOrARankOrRefused) {
     return std::map<std::string, std::optional<Executable>>{
         {"/bin/env", Executable()},
         {"/work/./heat", Executable{true}},
+        {"/old", Executable{false, {"libtroupe_mpi.so"}}},
         {"/other", Executable{false, {"libc.so.6", "libmpi.so.40"}}}}[path];
   };
   for (const auto& [line, outcome] :
        Table{{"env", "rank env"},
              {"heat", "node ./heat"},
-             {"--as rank /other", "rank /other"},
+             {"/other", "rank /other"},
              {"./env", "cannot start ./env: there is no such executable file"},
-             {"/other", "/other is linked with another MPI (libmpi.so.40)"},
-             {"env A=1 /other", "/other is linked with another MPI"},
+             {"/old", "/old is linked with troupe's library, but with no MPI"},
              {"env : -n 2 env", "all ranks run the same command"}}) {
     const auto found = ResolveProgram(*Options(line), here);
     const char* role = found.ok() && found->role == ProgramRole::kNode ? "node " : "rank ";

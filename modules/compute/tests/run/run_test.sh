@@ -124,7 +124,7 @@ END
 starts_again_after_a_kill_behind_a_shell() {
   printf '#!/bin/sh\nmkdir killed 2>/dev/null && exit 137\nexec ssh "$@"\n' >killed_ssh
   chmod +x killed_ssh
-  run 0 --hosts a,b,c --ssh ./killed_ssh --team echo "$program"
+  run 0 --private-network --hosts a,b,c --ssh ./killed_ssh --team echo "$program"
   says "exited with code 137; all nodes start again"
 }
 
@@ -137,14 +137,14 @@ ssh "$@" | while IFS= read -r line; do
 done
 END
   chmod +x slow_ssh
-  run 0 --hosts a,b,c --ssh ./slow_ssh --team echo "$program"
+  run 0 --private-network --hosts a,b,c --ssh ./slow_ssh --team echo "$program"
   says "node n3 on c: pid [0-9]+"
 }
 
 removes_the_keys_after_a_failed_restart() {
   printf '#!/bin/sh\ntest -e broken || exec "./my program" "$@"\nexit 3\n' >fragile
   chmod +x fragile
-  program=./fragile start --as node --hosts a,b,c
+  program=./fragile start --as node --private-network --hosts a,b,c
   await no_files
   touch broken
   kill -9 "$(pid_of n3)"
@@ -215,25 +215,25 @@ refuses_other_programs() {
 
 uses_ssh_with_certificates() {
   printf 'a slots=2\nme@b slots=1 # comment\n' >hosts
-  WORD="a 'b'" run 0 --hostfile hosts --env WORD --team echo "$program"
+  WORD="a 'b'" run 0 --private-network --hostfile hosts --env WORD --team echo "$program"
   [[ $(tail -n 1 "$out") == "3 ranks, a 'b'" && -e $work/ssh.me@b ]] || fail "wrong result"
-  start --hosts a,b,c
+  start --private-network --hosts a,b,c
   ! "$troupe" status --json --nodes "$(address_of n1)" >/dev/null 2>&1 || fail "the nodes are open"
   await no_files
   finish
   # shellcheck disable=SC2016
   printf '#!/bin/bash\nstat -c "mode %%a" "${*: -1}"\n' >looker
   chmod +x looker
-  run 1 --hosts a --as node ./looker
+  run 1 --private-network --hosts a --as node ./looker
   grep -q "mode 700" "$out" || fail "the keys are open"
   "$troupe" certs certs >/dev/null
-  start --hosts a,b,c --certs certs
+  start --private-network --hosts a,b,c --certs certs
   "$troupe" status --json --certs certs/client --nodes "$(address_of n1)" >/dev/null || fail "no status"
   finish
 }
 
 survives_the_loss_of_a_machine() {
-  start --hosts a,b,c
+  start --private-network --hosts a,b,c
   touch "$work/down.b"
   kill -9 "$(<"$work/ssh.b")"
   await grep -q "node n2 on b cannot be reached" "$err"
@@ -246,16 +246,16 @@ survives_the_loss_of_a_machine() {
 
 names_a_machine_that_fails() {
   touch "$work/down.gone"
-  run 1 --hosts a,gone,c "$program"
+  run 1 --private-network --hosts a,gone,c "$program"
   says "node n2 on gone cannot be reached: .*No route to host"
-  run 1 --hosts a,b,hung --start-limit 2s "$program"
+  run 1 --private-network --hosts a,b,hung --start-limit 2s "$program"
   says "node n3 on hung got no answer from its machine"
-  run 1 --hosts a --ssh "printf 'troupe-keeper\t0\n'; cat >/dev/null #" "$program"
+  run 1 --private-network --hosts a --ssh "printf 'troupe-keeper\t0\n'; cat >/dev/null #" "$program"
   says "another version of the command troupe"
 }
 
 uses_slurm() {
-  SLURM_JOB_NODELIST='c[08-10],gpu' SLURM_TASKS_PER_NODE='2(x3),1' run 0 --insecure --team echo "$program"
+  SLURM_JOB_NODELIST='c[08-10],gpu' SLURM_TASKS_PER_NODE='2(x3),1' run 0 --private-network --insecure --team echo "$program"
   [[ $(tail -n 1 "$out") == "7 ranks, unset" ]] || fail "wrong result"
   says "node n3 on c10: .* ranks 4-5"
   grep -q -- "--nodelist=c09 --no-kill --kill-on-bad-exit=0" "$work/srun" || fail "wrong srun"
@@ -263,7 +263,7 @@ uses_slurm() {
 
 leaves_nothing_after_a_signal() {
   for signal in INT TERM HUP KILL; do
-    start --hosts a,localhost,c
+    start --private-network --hosts a,localhost,c
     kill -$signal "$launcher"
     ! wait "$launcher" 2>/dev/null || fail "exit code 0 after SIG$signal"
     await nothing_left

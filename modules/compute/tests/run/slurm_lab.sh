@@ -21,7 +21,7 @@ submit() {
   touch hold
   : >"$err"
   sbatch --quiet --nodes 4 --ntasks 4 --no-kill --no-requeue --output "$out" --error "$err" "$@" \
-    --wrap "./troupe run --save-dir steps --resume '$program' <input; echo exit code \$? >&2"
+    --wrap "./troupe run --private-network --save-dir steps --resume '$program' <input; echo exit code \$? >&2"
   await holds 1
 }
 finish_job() {

@@ -39,7 +39,7 @@ a_job_that_meets_its_limit_goes_on_in_the_next() {
 
 a_machine_leaves_and_returns_by_ssh() {
   printf 'c1:2\nc2:1\nc3 slots=1 port=22\n' >hosts
-  start --ssh "ssh -F /run/ssh_config" -machinefile hosts
+  start --private-network --ssh "ssh -F /run/ssh_config" -machinefile hosts
   power_off 1
   await holds 2
   power_on 1

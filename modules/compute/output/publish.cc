@@ -1,0 +1,83 @@
+#include "troupe/compute/output/publish.h"
+
+#include <fcntl.h>
+
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/compute/output/output_steps.h"
+#include "troupe/compute/output/replay.h"
+#include "troupe/compute/rank_data.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kDifferencesNamedMax = 4;
+
+void PublishFile(const EpochDir& dir, const std::filesystem::path& from,
+                 const std::filesystem::path& to) {
+  namespace fs = std::filesystem;
+  // The ranks may have linked an input file into their directory. It must not replace itself.
+  if (std::error_code missing; fs::equivalent(from, to, missing)) return;
+  const fs::path draft = dir.home() / "publishing";
+  fs::remove(draft);
+  if (fs::is_symlink(from)) {
+    fs::copy_symlink(from, draft);
+  } else {
+    if (::link(from.c_str(), draft.c_str()) != 0) fs::copy_file(from, draft);
+    OutputFile(draft, O_RDONLY).Sync();
+  }
+  std::error_code error;
+  fs::rename(draft, to, error);
+  if (error == std::errc::cross_device_link) {
+    fs::copy(draft, to, fs::copy_options::overwrite_existing | fs::copy_options::copy_symlinks);
+  } else if (error) {
+    throw RankError(absl::StrCat("cannot write ", to.string(), ": ", error.message()));
+  }
+}
+
+std::string KeepBothVersions(const EpochDir& dir, const std::vector<ReplayDifference>& all) {
+  std::string text;
+  for (size_t named = 0; const ReplayDifference& one : all) {
+    PublishFile(dir, one.dead_file, absl::StrCat(dir.output, "/", one.name, ".before-restart"));
+    if (++named > kDifferencesNamedMax) continue;
+    absl::StrAppend(&text, text.empty() ? "" : ", ", one.name, " from byte ", one.offset, " on");
+  }
+  if (all.size() > kDifferencesNamedMax) {
+    absl::StrAppend(&text, ", and ", all.size() - kDifferencesNamedMax, " more files");
+  }
+  return text;
+}
+
+}  // namespace
+
+void PublishOutput(const EpochDir& dir, const std::vector<std::string>& may_differ) {
+  namespace fs = std::filesystem;
+  CheckLinkedFiles(dir, ReadListing(dir.home() / "linked").value_or(Listing()), LinkCheck::kBytes);
+  const std::vector<ReplayDifference> differences = ReplayDifferences(dir, may_differ);
+  std::set<fs::path> directories = {dir.output};
+  for (const std::string& name : NamesBelow(dir.files())) {
+    const fs::path from = dir.files() / name;
+    const fs::path to = fs::path(dir.output) / name;
+    const fs::file_status status = fs::symlink_status(from);
+    // The link `current` would make a file of that name look published.
+    if (name == "current" && fs::is_symlink(to)) fs::remove(to);
+    if (fs::is_directory(status)) {
+      fs::create_directories(to);
+      directories.insert(to);
+    } else if (fs::is_regular_file(status) || fs::is_symlink(status)) {
+      PublishFile(dir, from, to);
+    }
+  }
+  const std::string differing = KeepBothVersions(dir, differences);
+  for (const fs::path& directory : directories) SyncNamesIn(directory);
+  if (differing.empty()) return;
+  throw RankError(absl::StrCat(
+      "after a restart, the ranks have written other bytes than before it: ", differing,
+      "\nThe run has reached its end. ", dir.output,
+      " has its files, and the earlier versions as NAME.before-restart. The checkpoint probably "
+      "lacks a variable or a buffer, which --rehearse helps to find. If the file has times, exempt "
+      "it with --may-differ."));
+}
+
+}  // namespace troupe
