@@ -34,6 +34,16 @@ void SendStackAndDie(int signal) {
   std::raise(signal);
 }
 
+// Open MPI and UCX install handlers that only print a stack, of which the node would not learn.
+bool IsHandlerOfProgram(const struct sigaction& action) {
+  if (action.sa_handler == SIG_DFL) return false;
+  Dl_info file = {};
+  if (::dladdr(reinterpret_cast<void*>(action.sa_handler), &file) == 0) return true;
+  const std::string_view name = ::basename(file.dli_fname);
+  return !name.starts_with("libopen-pal") && !name.starts_with("libucs") &&
+         !name.starts_with("libpsm") && !name.starts_with("libinfinipath");
+}
+
 }  // namespace
 
 void ReportCrashesTo(int channel) {
@@ -45,7 +55,7 @@ void ReportCrashesTo(int channel) {
   if (stack_t old; ::sigaltstack(nullptr, &old) == 0 && !old.ss_sp) ::sigaltstack(&stack, nullptr);
   for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP}) {
     struct sigaction action;
-    if (::sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
+    if (::sigaction(signal, nullptr, &action) != 0 || IsHandlerOfProgram(action)) continue;
     action.sa_handler = SendStackAndDie;
     action.sa_flags = SA_ONSTACK | SA_RESETHAND;
     ::sigaction(signal, &action, nullptr);

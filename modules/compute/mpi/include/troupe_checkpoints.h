@@ -8,7 +8,6 @@
  * See modules/compute/docs/mpi.md. */
 #ifndef TROUPE_CHECKPOINTS_H
 #define TROUPE_CHECKPOINTS_H
-#pragma GCC system_header
 
 #include <mpi.h>
 #include <stddef.h>
