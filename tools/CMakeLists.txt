@@ -14,7 +14,9 @@ endfunction()
 
 troupe_commands_library(troupe_commands ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(troupe_commands PUBLIC troupe::http troupe::ops)
-troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands)
+troupe_commands_library(troupe_dev_command ${CMAKE_CURRENT_SOURCE_DIR}/dev)
+target_link_libraries(troupe_dev_command PUBLIC troupe_commands)
+troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands troupe_dev_command)
 
 # Each module that is built adds the subcommands in its folder command/ (module_commands.h).
 get_property(modules GLOBAL PROPERTY TROUPE_BUILT_MODULES)

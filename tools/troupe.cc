@@ -21,6 +21,7 @@
 #include "certs_command.h"
 #include "completion.h"
 #include "connection.h"
+#include "dev_command.h"
 #include "doctor_command.h"
 #include "indexes_command.h"
 #include "module_commands.h"
@@ -69,6 +70,11 @@ constexpr OptionalCommand kOptionalCommands[] = {
 constexpr const char* kCommands = R"(
   new DIR                  creates a project: an actor, its node and its test; the name of the
                            program is the last part of DIR
+  dev [PROGRAM] [-- FLAG...]
+                           runs a project on three nodes until Ctrl-C, with their data in .troupe.
+                           Checks each new build against the data, and restarts the nodes in turn.
+                           PROGRAM is build/NAME by default, in a folder NAME. The nodes get the
+                           flags after --, with their number in place of {n}
 {run}
   status                   shows the members, the coordinator, the shards and the actors
   doctor                   checks the nodes: ports, clocks, limits, disks, certificates and versions.
@@ -292,6 +298,7 @@ std::vector<Subcommand> Commands(const ModuleCommands& modules) {
   std::vector<Subcommand> out = {
       {"certs", RunCertsCommand},
       {"completion", [&modules](const Arguments& rest) { return PrintCompletion(rest, modules); }},
+      {"dev", RunDevCommand},
       {"doctor", RunDoctorCommand},
       {"new", RunNewCommand},
       {"top", RunTopCommand},

@@ -23,7 +23,7 @@ troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B em
 troupe_add_test(tools_few_modules_test COMMAND ${here}/few_modules_test.sh ${PROJECT_SOURCE_DIR}
   ${CMAKE_COMMAND} -D CMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
 # The command as it is in a build with only the modules that it needs.
-troupe_test_node(troupe-test-plain-command SOURCES ../troupe.cc DEPENDS troupe_commands)
+troupe_test_node(troupe-test-plain-command SOURCES ../troupe.cc DEPENDS troupe_commands troupe_dev_command)
 troupe_script_test(tools_missing_modules_test missing_modules_test.sh
   troupe troupe-test-plain-command troupe-files-node troupe-savings)
 troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
@@ -39,6 +39,10 @@ troupe_script_test(tools_few_files_test few_files_test.sh troupe troupe-hello)
 troupe_script_test(tools_rolling_restart_test rolling_restart_test.sh troupe troupe-counter troupe-count)
 troupe_test_node(troupe-test-faulty-counter SOURCES faulty_counter.cc DEPENDS troupe::all)
 troupe_schema(troupe-test-faulty-counter ${PROJECT_SOURCE_DIR}/samples/counter/counter.capnp)
+if(PYTHON3)
+  troupe_script_test(tools_dev_command_test dev_command_test.py
+    troupe troupe-counter troupe-savings TIMEOUT 300)
+endif()
 troupe_script_test(tools_update_throws_test bad_update_test.sh troupe troupe-counter troupe-test-faulty-counter throw)
 if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
   troupe_script_test(tools_update_crashes_test bad_update_test.sh troupe troupe-counter troupe-test-faulty-counter crash)
