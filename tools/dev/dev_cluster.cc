@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fstream>
-#include <iostream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -24,6 +23,8 @@ namespace {
 constexpr absl::Duration kRemindEvery = absl::Seconds(10);
 // Nodes that end together need less than a second. A kill loses nothing that is on their disks.
 constexpr absl::Duration kNodesEndLimit = absl::Seconds(5);
+// Nodes log each client that asks before they have formed a cluster, which takes them a second.
+constexpr absl::Duration kFoundingTime = absl::Milliseconds(1500);
 constexpr absl::Duration kAskLimit = absl::Seconds(1);
 // In seconds. Both outlast the pause of a node that was killed, and are short enough for somebody
 // who waits to replace a build that keeps crashing.
@@ -48,7 +49,7 @@ DevCluster::DevCluster(const DevOptions& options)
     : options_(WithProgram(options)), builds_(options.program, folder_.work()) {
   RequireFreeAddresses(options.addresses);
   for (size_t i = 0; i < options.addresses.size(); ++i) {
-    const DevNode& node = nodes_.emplace_back(options, folder_, i + 1);
+    const DevNode& node = nodes_.emplace_back(options, folder_, log_, i + 1);
     if (options.reset) std::filesystem::remove_all(folder_.DataOf(node.name()));
   }
 }
@@ -68,6 +69,7 @@ void DevCluster::Serve() {
   Await([this] { return absl::StrCat("a whole program in ", options_.program); },
         [this] { return next_ != nullptr; });
   wanted_ = std::exchange(next_, nullptr);
+  for (const absl::Time founded = absl::Now() + kFoundingTime; absl::Now() < founded;) Tick();
   AwaitWholeCluster();
   while (true) {
     while (next_ == nullptr) Tick();
@@ -177,8 +179,7 @@ bool DevCluster::EndNodes() {
 }
 
 void DevCluster::Tick() {
-  // The output fails if its reader has ended, as in `troupe dev | head`.
-  if (!PauseUnlessStopped() || !std::cout) throw Stopped();
+  if (!PauseUnlessStopped() || log_.ended()) throw Stopped();
   const absl::Time now = absl::Now();
   if (SharedDevBuild build = builds_.Look(now)) next_ = std::move(build);
   if (wanted_ == nullptr) return;

@@ -15,6 +15,7 @@
 
 #include "dev_builds.h"
 #include "dev_folder.h"
+#include "dev_log.h"
 #include "dev_node.h"
 #include "dev_options.h"
 #include "dev_process.h"
@@ -62,6 +63,7 @@ class DevCluster {
 
   const DevOptions& options_;
   DevFolder folder_;
+  DevLog log_;
   DevBuilds builds_;
   SharedDevBuild wanted_;    // The build with which nodes start.
   SharedDevBuild fallback_;  // The former build, while `wanted_` is tried on the first node.

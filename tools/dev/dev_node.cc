@@ -29,8 +29,9 @@ std::vector<std::string> UserFlagsOfNode(const DevOptions& options, int number) 
   return flags;
 }
 
-DevNode::DevNode(const DevOptions& options, const DevFolder& folder, int number)
-    : name_(absl::StrCat("n", number)),
+DevNode::DevNode(const DevOptions& options, const DevFolder& folder, const DevLog& log, int number)
+    : log_(log),
+      name_(absl::StrCat("n", number)),
       pid_file_(folder.PidFileOf(name_)),
       flags_{"--name",     name_,
              "--cluster",  options.cluster_name,
@@ -70,7 +71,8 @@ std::optional<DevNode::Ending> DevNode::Start(const SharedDevBuild& build, absl:
   started_ = now;
   std::vector<std::string> command = flags_;
   command.insert(command.begin(), build->copy);
-  auto process = StartDevProcess(command);
+  // The standard output stays a terminal, so that the user's own lines are not buffered.
+  auto process = StartDevProcess(command, {.errors = log_.fd()});
   if (!process.ok()) {
     ended_ = now;
     pause_ = kLongestPause;

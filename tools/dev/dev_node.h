@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "dev_builds.h"
 #include "dev_folder.h"
+#include "dev_log.h"
 #include "dev_options.h"
 #include "troupe/runtime/os/child_process.h"
 
@@ -30,7 +31,7 @@ class DevNode {
     } cause;
   };
 
-  DevNode(const DevOptions& options, const DevFolder& folder, int number);
+  DevNode(const DevOptions& options, const DevFolder& folder, const DevLog& log, int number);
   ~DevNode() { Kill(); }
 
   const std::string& name() const { return name_; }
@@ -48,6 +49,7 @@ class DevNode {
  private:
   std::optional<Ending> Start(const SharedDevBuild& build, absl::Time now);
 
+  const DevLog& log_;
   const std::string name_;
   const std::filesystem::path pid_file_;
   std::vector<std::string> flags_;

@@ -17,7 +17,7 @@ struct DevStreams {
   int errors = STDOUT_FILENO;
 };
 
-// `command` begins with the path of the program. Errors: as ChildProcess::Start().
+// `command` begins with the program. Errors: as ChildProcess::Start().
 absl::StatusOr<std::unique_ptr<ChildProcess>> StartDevProcess(
     const std::vector<std::string>& command, DevStreams streams = {});
 

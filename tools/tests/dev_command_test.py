@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import termios
 import time
 import unittest
 from collections.abc import Callable
@@ -20,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 TROUPE, COUNTER, OTHER = (Path(name).resolve() for name in sys.argv[1:4])
-PATIENCE_SECONDS = 60 * float(os.environ.get("TROUPE_TEST_SLOWDOWN", "1"))
+PATIENCE_SECONDS = 60 * float(os.environ.pop("TROUPE_TEST_SLOWDOWN", "1"))  # Nodes would refuse the variable.
 # A loopback address of this process alone, so that the ports are free.
 HOST = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}.250"
 NODES = ",".join(f"{HOST}:{port}" for port in (7100, 7101, 7102))
@@ -51,9 +52,10 @@ class DevTest(unittest.TestCase):
     def build_script(self, text: str) -> None:
         self.build(f'#!/bin/bash\n{text}\nexec "{COUNTER}" "$@"\n'.encode())
 
-    def start(self, *arguments: str, flags: tuple[str, ...] = ()) -> None:
-        with self.log.open("w") as log:
-            self.dev = subprocess.Popen([*DEV, *arguments, "--", *SMALL, *flags], cwd=self.project, stdout=log)
+    def start(self, *arguments: str, flags: tuple[str, ...] = (), terminal: int | None = None) -> None:
+        with self.log.open("a" if terminal else "w") as log:
+            self.dev = subprocess.Popen([*DEV, *arguments, "--", *SMALL, *flags], cwd=self.project,
+                                        stdout=terminal or log)
         self.addCleanup(self.dev.wait)
         self.addCleanup(self.dev.kill)
         self.read_to = 0
@@ -186,6 +188,21 @@ class DevTest(unittest.TestCase):
         self.expect("cannot check build 2")
         self.expect("build 2 runs on all nodes")
         self.assertEqual(self.add(), 2)
+
+    def test_a_busy_terminal_loses_no_line(self) -> None:
+        screen, terminal = os.openpty()
+        with self.log.open("w") as log:
+            reader = subprocess.Popen(["cat"], stdin=screen, stdout=log)
+        self.addCleanup(reader.wait)
+        self.addCleanup(reader.kill)
+        self.start(terminal=terminal)
+        self.expect("Ctrl-C stops the nodes")
+        termios.tcflow(terminal, termios.TCOOFF)
+        pid = self.pids()[2]
+        os.kill(pid, signal.SIGTERM)
+        self.wait_until(lambda: not is_running(pid), "the end of n3")
+        termios.tcflow(terminal, termios.TCOON)
+        self.expect("n3 told to end")
 
     def test_mistakes_are_explained(self) -> None:
         for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):

@@ -25,6 +25,7 @@ grep -q 'project(my-shop ' shop/my-shop/CMakeLists.txt || fail "the project is n
 if grep -rl my-troupe-app .; then fail "the files above have the name of the template"; fi
 id() { sed -n 's/^@\(0x[8-9a-f][0-9a-f]\{15\}\);$/\1/p' "$1/counter.capnp"; }
 [[ -n $(id other-1) && $(id other-1) != "$(id shop/my-shop)" ]] || fail "the ids are not apart"
+grep -qx '/.troupe/' other-1/.gitignore || fail "git does not ignore the data of troupe dev"
 mkdir empty
 "$dev" new empty 2>/dev/null
 
