@@ -5,8 +5,8 @@ find_package(troupe REQUIRED)
 
 add_executable(counter counter.cc)
 target_link_libraries(counter PRIVATE troupe::all)
+troupe_schema(counter counter.capnp)
+
 add_executable(count count.cc)
 target_link_libraries(count PRIVATE troupe::client)
-foreach(program counter count)
-  troupe_schema(${program} counter.capnp)
-endforeach()
+troupe_schema(count counter.capnp)

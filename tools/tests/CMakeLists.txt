@@ -99,7 +99,7 @@ list(TRANSFORM samples REPLACE ".+" "samples/\\0/README.md")
 file(GLOB patterns CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/patterns/*.md)
 if(PYTHON3)
   troupe_script_test(docs_transcripts_test docs/transcripts.py $<TARGET_FILE_DIR:troupe>
-    docs/shop.md ${guide} ${patterns} ${samples}
+    docs/tutorial.md docs/shop.md ${guide} ${patterns} ${samples}
     NEEDS troupe troupe-alarm troupe-bank troupe-count troupe-counter troupe-examples troupe-examples-client
           troupe-hello troupe-in-threads troupe-leaderboard troupe-savings troupe-shop troupe-trade)
 endif()

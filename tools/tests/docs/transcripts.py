@@ -9,6 +9,9 @@ differ, too.
 A reader types more slowly than this script, so a command whose output differs is tried again for a
 while: a one-way call or a workflow may still be under way.
 
+`troupe dev` has a terminal of its own, so it runs in the background. Its output is its own
+lines so far, without the logs of the nodes.
+
 Only TEST_SIZE=full waits for `sleep 60`. Otherwise that command notes the time, and a later
 `--at -1m` stands for this time.
 """
@@ -30,6 +33,7 @@ STEP = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
 VARYING = re.compile(r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\b[0-9a-f]{32}\b")
 STARTS_NODE = re.compile(r"(troupe-|build/)[^&]* &( |$)")
 AWAIT_NODE = "until (: </dev/tcp/127.0.0.1/7100) || ! kill -0 $!; do sleep 0.05; done 2>/dev/null"
+RUN_DEV = "[[ -e dev.log ]] || { : >dev.log; troupe dev >>dev.log 2>&1 & }; grep ^troupe dev.log"
 PATIENCE_SECONDS = 30
 END = "-- end of the command --"
 
@@ -44,14 +48,15 @@ class Terminal:
 
     def __init__(self, programs, number, text):
         self.host = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}.{1 + number}"
-        self.folder = tempfile.mkdtemp()
-        # The folder looks like the tutorial's project, and like troupe's source tree.
+        self.folder = Path(tempfile.mkdtemp(), "counter")
+        # The folder looks like the projects of the tutorials, and like troupe's source tree.
         shutil.copytree(ROOT / "samples/shop", self.folder, dirs_exist_ok=True)
         Path(self.folder, "samples").symlink_to(ROOT / "samples")
         Path(self.folder, "build").mkdir()
-        Path(self.folder, "build/shop").symlink_to(programs / "troupe-shop")
+        for name in ("shop", "counter", "count"):
+            Path(self.folder, "build", name).symlink_to(programs / f"troupe-{name}")
         Path(self.folder, ".curlrc").write_text("silent")  # As curl is in a real terminal.
-        variables = {"PATH": f"{programs}:{os.environ['PATH']}", "CURL_HOME": self.folder,
+        variables = {"PATH": f"{programs}:{os.environ['PATH']}", "CURL_HOME": str(self.folder),
                      "no_proxy": self.host, "TROUPE_LISTEN": f"{self.host}:7100",
                      "TROUPE_NODES": f"{self.host}:7100"}
         if "provider.py" in text:  # Other nodes would refuse this variable.
@@ -64,6 +69,8 @@ class Terminal:
         if os.environ.get("TEST_SIZE") != "full":
             command = re.sub(r"^sleep 60$", "minute_ago=$(date +%s.%3N)", command)
             command = command.replace("--at -1m", "--at @$minute_ago")
+        if command == "troupe dev":
+            command = RUN_DEV
         if STARTS_NODE.match(command):
             command += f"\n{AWAIT_NODE}"
         self.shell.stdin.write(f"{command.replace('127.0.0.1', self.host)}\necho '{END}'\n")
@@ -79,7 +86,7 @@ class Terminal:
     def close(self):
         os.killpg(self.shell.pid, signal.SIGKILL)
         self.shell.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.folder.parent, ignore_errors=True)
 
 
 def check(programs, number, page):

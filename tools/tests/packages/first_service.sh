@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # first_service.sh [CMAKE_ARGUMENT...]: goes from an installed troupe to a service that survives
-# kill -9, as the README of `troupe new` says, and prints the time of each step. The project stays
+# kill -9, as docs/guide/install.md says, and prints the time of each step. The project stays
 # in the folder `shop`. As root, it also runs the files of the project's image, without a container.
 set -euo pipefail
 
