@@ -63,7 +63,7 @@ struct ActorTypeOptions {
   absl::Duration turn_limit = kTurnLimitDefault;
   // If code of an actor runs this long without waiting, and so blocks its worker, the node hands
   // its shards to other nodes, and the call fails. After 30 times as long, the node ends. With
-  // InfiniteDuration(), there is no limit. See docs/guide/bugs.md.
+  // InfiniteDuration(), there is no limit. See docs/runbooks.md.
   absl::Duration block_limit = absl::Seconds(1);
   // For types without state, whose objects form a pool: how many objects run at once on each event
   // loop of a node. Further calls wait.
@@ -77,7 +77,7 @@ struct ActorTypeOptions {
   // replicas have flushed its change. With `durable`, a node that has none does not start. With
   // `memory_only`, the state is never written to a disk, and is lost when all nodes with a replica
   // have ended. What these two and the next decide stays the same for as long as the cluster lives
-  // (docs/guide/durable.md).
+  // (docs/guide/state.md).
   bool durable = false;
   bool memory_only = false;
   // If all replicas of such an actor are lost, it starts again with empty state. Calls to other

@@ -29,7 +29,7 @@ class Declarations {
 
   // Names a StateMap or DiskMap that is no member of the class, such as one that a method
   // constructs. The cluster can then refuse a later program that has renamed the map, or has
-  // changed its values incompatibly (docs/guide/large-state.md). The first form is for a map whose
+  // changed its values incompatibly (docs/guide/state.md). The first form is for a map whose
   // values are of this Cap'n Proto struct, and the second for all others.
   template <typename Struct>
   void Map(std::string name) {

@@ -47,7 +47,7 @@ class Registry : public TypeTable {
   }
   // Like Host() above, for a class whose constructor takes arguments: `make` returns each object as
   // a std::unique_ptr. It is called on the event loops of the workers, and once right here if the
-  // class has a StateMap (docs/guide/large-state.md).
+  // class has a StateMap (docs/guide/state.md).
   // `make` is no std::function, because clang 16 would then reject Host<A>({.role = "x"}).
   template <typename ActorClass, std::invocable Factory>
   void Host(Factory make, ActorTypeOptions options = {}) {

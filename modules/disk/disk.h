@@ -1,6 +1,6 @@
 // Disk: the module that keeps the state of actors in a node's data directory: their newest changes
 // in the files of a write-ahead log, and checkpoints in a RocksDB database. See
-// docs/guide/durable.md.
+// docs/guide/state.md.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 //   };
 //
 // For each user, the two alternate exactly, whatever nodes die. Several sockets of a user count as
-// one. See docs/guide/sockets.md. Rules: README.md.
+// one. See docs/guide/public.md. Rules: README.md.
 #pragma once
 
 #include <set>

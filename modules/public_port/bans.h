@@ -5,7 +5,7 @@
 //   co_await bans.Kick("eve", {context().id(), troupe::GetTopic<RoomEvents>(context(),
 //   name).id()});
 //
-// A program of the cluster must host the type BanList (ban_list.h). See docs/guide/tokens.md.
+// A program of the cluster must host the type BanList (ban_list.h). See docs/guide/public.md.
 //
 // Each function is an ordinary call of the actor BanList/all. So it is an effect for the calling
 // method, runs exactly once, and ends when the change is replicated. The nodes act on it a few

@@ -4,7 +4,7 @@
 //   users.allow = {"Cart/{user}", "read RoomEvents/* if Room.isMember"};
 //   users.jwt.keys = "https://login.example.com/.well-known/jwks.json";
 //
-// docs/guide/tokens.md describes tokens, and modules/permissions/README.md the rules. A method
+// docs/guide/public.md describes tokens, and modules/permissions/README.md the rules. A method
 // learns its user from WhoCalls() (actors/who_calls.h).
 #pragma once
 

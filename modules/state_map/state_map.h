@@ -33,7 +33,7 @@
 //   - if a key or value is too large (untyped_state_map.h),
 //   - if the turn has changed 16 MiB of the actor's maps.
 // They throw OVERLOADED if 64 MiB of earlier changes still wait to be replicated. See
-// docs/guide/large-state.md.
+// docs/guide/state.md.
 #pragma once
 
 #include <concepts>
