@@ -59,7 +59,7 @@ int RunSalvageCommand(const std::string& /*name*/, const std::vector<std::string
           : absl::StrCat("add --yes to let these ", left,
                          " shards go on with what is left. Their "
                          "actors may then be outdated or empty, and a stopped shard may lose its "
-                         "waiting calls and stored answers (docs/guide/durable.md)"));
+                         "waiting calls and stored answers (docs/runbooks.md)"));
 }
 
 }  // namespace troupe

@@ -1,5 +1,5 @@
 // What waits for an operator: paused runs, dead letters, and workflows that cannot go on.
-// docs/guide/repairs.md says what each action does.
+// docs/runbooks.md says what each action does.
 import {
   ActorLink,
   code,

@@ -4,4 +4,4 @@ set -euo pipefail
 cd "$1"
 diff --label alerts.yml --label runbooks.md --unified=0 \
   <(sed -n 's/^ *- alert: //p' deploy/prometheus/alerts.yml | sort) \
-  <(sed -n 's/^### //p' docs/runbooks.md | sort) >&2
+  <(sed -n 's/^### \(Troupe\)/\1/p' docs/runbooks.md | sort) >&2
