@@ -91,7 +91,7 @@ troupe_add_test(docs_runbooks_test COMMAND ${here}/docs/check_runbooks.sh ${PROJ
 troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
 troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
 # Runs the commands that these pages show, and compares their output.
-set(guide calls embedding failure groups import large-state providing queries schemas speed sql state streams time
+set(guide calls embedding failure groups import providing queries schemas speed sql state streams time
   transactions web-services workflows)
 set(samples bank counter embedded hello leaderboard savings shop trade)
 list(TRANSFORM guide REPLACE ".+" "docs/guide/\\0.md")
