@@ -1,8 +1,9 @@
 """pages.py [OUT]: checks the links and anchors of all documents.
 
 With OUT, it also writes the input of MkDocs there: the documents, the source files to which they
-link, and a navigation that follows docs/README.md. The documents are written to be read in the
-source tree, where they need none of this.
+link, and a navigation that follows docs/README.md. The pages for contributors are listed in
+docs/internals.md instead, and so stay out of that navigation. The documents are written to be read
+in the source tree, where they need none of this.
 """
 
 import html
@@ -14,6 +15,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 INDEX = ROOT / "docs/README.md"
+CONTRIBUTORS_INDEX = ROOT / "docs/internals.md"
 FENCE = re.compile(r"(^ *```.*?^ *```$)", re.S | re.M)
 # The first alternative skips code, in which a lambda looks like a link.
 LINK = re.compile(r"`[^`]*`|\]\((?!https?:)(?P<path>[^)#\s]*)(?P<anchor>#[^)\s]*)?\)")
@@ -49,8 +51,8 @@ def problems(page):
         if not target.exists() or (link["anchor"] and link["anchor"] not in anchors(target)):
             yield f"the link to {link[0][2:-1]} leads nowhere"
     if INDEX.parent in page.parents and page != INDEX:
-        if f"({page.relative_to(INDEX.parent)})" not in read(INDEX):
-            yield "docs/README.md does not list this page"
+        if f"({page.relative_to(INDEX.parent)})" not in read(INDEX) + read(CONTRIBUTORS_INDEX):
+            yield "neither docs/README.md nor docs/internals.md lists this page"
 
 
 def navigation():
