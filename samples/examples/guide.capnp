@@ -70,7 +70,7 @@ struct LampState {
   target @1 :UInt8;
 }
 
-# ---- state.md and large-state.md
+# ---- state.md
 
 interface Notepad $Troupe.actor(state = "NotepadState") {
   write @0 (note :Text) -> (notes :UInt32, callsOfObject :UInt32);

@@ -1,4 +1,4 @@
-// The examples of docs/guide/state.md and large-state.md.
+// The examples of docs/guide/state.md.
 #pragma once
 
 #include <deque>
