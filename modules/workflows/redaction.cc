@@ -226,6 +226,16 @@ void Redaction::LearnCredentials(const WebRequest& request) {
     learn_parts(authority.substr(0, at), ":/");
 }
 
+void Redaction::LearnSecret(std::string_view value) { Learn(value, kSecretBytesMin); }
+
+std::vector<std::string> Redaction::ValuesIn(std::string_view bytes) const {
+  std::vector<std::string> found;
+  for (const std::string& secret : values_) {
+    if (bytes.find(secret) != bytes.npos) found.push_back(secret);
+  }
+  return found;
+}
+
 // A secret is also known in the forms that it has in JSON and in a URL.
 void Redaction::Learn(std::string_view secret, size_t bytes_min) {
   if (secret.size() < bytes_min || secret == kHiddenSecret || values_.size() >= kSecretsMax) return;
@@ -295,7 +305,7 @@ std::string Redaction::HideMembers(std::string json) {
     const size_t value = json.find_first_not_of(kBlanks, colon + 1);
     if (value < end && json[value] == '"')
       Learn(json.substr(value + 1, EndOfJsonString(json, value) - value - 2), kCredentialBytesMin);
-    json.replace(colon + 1, end - colon - 1, kHiddenSecret);
+    json.replace(colon + 1, end - colon - 1, QuotedJson(kHiddenSecret));
   }
   return json;
 }

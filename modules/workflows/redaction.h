@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "capnp/dynamic.h"
 #include "troupe/fetch/web_request.h"
@@ -39,6 +40,8 @@ class Redaction {
   bool LearnNames(capnp::StructSchema schema);
   void LearnValues(capnp::DynamicStruct::Reader message);  // Those of the same fields.
   void LearnCredentials(const WebRequest& request);        // Those of its headers and its URL.
+  void LearnSecret(std::string_view value);
+  std::vector<std::string> ValuesIn(std::string_view bytes) const;  // Of those that it has learned.
 
   // Each of these returns its argument without what it has learned. The last three also hide each
   // value whose name or looks suggest a secret, and learn that value.

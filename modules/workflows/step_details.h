@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "troupe/workflows/recorded_value.h"
 #include "troupe/workflows/redaction.h"
@@ -27,6 +28,8 @@ struct StepDetails {
 
   // ---- Of a lambda: the recorded::TagOf() its result, or of the arguments of a compensation
   std::string tag = {};
+  // The secrets of the state that its result contains. They stay secret when the state has others.
+  std::vector<std::string> secrets = {};
 
   // ---- Of a request. These have no credentials.
   std::string request = {};  // See ShownRequest::line.
@@ -43,19 +46,19 @@ struct StepDetails {
     const size_t most = BytesMaxOfStep(number);
     return recorded::Encode(Members(callee_type, interface_id, method_id, params, tag,
                                     CutText(request, most), CutText(arguments, most), status,
-                                    CutText(answer, most)));
+                                    CutText(answer, most), secrets));
   }
   static StepDetails Decode(std::string_view bytes) {
     StepDetails out;
     if (bytes.empty()) return out;
     std::tie(out.callee_type, out.interface_id, out.method_id, out.params, out.tag, out.request,
-             out.arguments, out.status, out.answer) = recorded::Decode<Members>(bytes);
+             out.arguments, out.status, out.answer, out.secrets) = recorded::Decode<Members>(bytes);
     return out;
   }
 
  private:
   using Members = std::tuple<uint64_t, uint64_t, uint16_t, std::string, std::string, std::string,
-                             std::string, uint16_t, std::string>;
+                             std::string, uint16_t, std::string, std::vector<std::string>>;
 };
 
 }  // namespace troupe::workflows

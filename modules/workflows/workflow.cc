@@ -32,10 +32,10 @@ Attempted ErrorOfEffect(kj::Exception error, Effect effect, std::optional<Retry>
   return {.effect = effect, .error = std::make_shared<Error>(kj::mv(error)), .retry = retry};
 }
 
+// The body may repeat a secret that only the history knows, and errors go to callers and to the
+// log.
 kj::Exception Refusal(const WebRequest& request, const WebAnswer& answer) {
-  const std::string body = workflows::CutText(workflows::ShowAnswer(request, answer), 200);
-  return Failed(absl::StrCat(WithoutSecrets(request.url), " answered ", answer.status,
-                             body.empty() ? "" : ": ", body));
+  return Failed(absl::StrCat(WithoutSecrets(request.url), " answered ", answer.status));
 }
 
 // A client has chosen the texts, and a malformed header would make the request fail.

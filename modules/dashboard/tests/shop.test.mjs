@@ -124,7 +124,7 @@ test("the dashboard of the shop", { timeout: 380_000 * SLOWDOWN }, async (parent
       await shows(
         page,
         ".steps .done",
-        /POST \/charges.*"cents":9000.*201.*"client_secret":<secret>/s,
+        /POST \/charges.*"cents":9000.*201.*"client_secret":"<secret>"/s,
       );
       await shows(page, ".steps .done", /Cart.checkOut.*"product":"tea","count":20/s);
       await shows(page, ".steps .done", "DHL 4711");

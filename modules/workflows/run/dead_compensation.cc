@@ -151,6 +151,19 @@ std::optional<DeadCompensation> DeadLetterOf(const Debtor& debtor, const Owed& o
   return dead;
 }
 
+std::vector<std::string> CompletedResends(const Histories& histories, const std::string& id,
+                                          const Record& record) {
+  const std::string prefix = id + kResendInfix;
+  std::vector<std::string> ids;
+  for (auto next = histories.IdAfter(prefix, Status::COMPLETED); next && next->starts_with(prefix);
+       next = histories.IdAfter(*next, Status::COMPLETED)) {
+    const std::optional<Record> resend = histories.Find(*next);
+    if (resend && resend->interface_id == 0 && resend->started >= record.started)
+      ids.push_back(*next);
+  }
+  return ids;
+}
+
 // Its history says that its function has noted the request and has ended, so a replay needs no code
 // (W8). A note that names itself has a step with an unknown outcome.
 void AddResendingWorkflow(Histories& histories, const Payload& params, Id128 run, absl::Time now) {

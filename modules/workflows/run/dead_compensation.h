@@ -46,6 +46,10 @@ struct Debtor {
 std::optional<DeadCompensation> DeadLetterOf(const Debtor& debtor, const Owed& owed,
                                              std::string error, absl::Time now);
 
+// Returns the ids of the workflows that have sent requests of this one again, and have completed.
+std::vector<std::string> CompletedResends(const Histories& histories, const std::string& id,
+                                          const Record& record);
+
 // Takes the parameters of kResendMethod. Adds a workflow that has no function, and only that
 // request to send, so that this is retried and reported like any compensation.
 void AddResendingWorkflow(Histories& histories, const Payload& params, Id128 run, absl::Time now);

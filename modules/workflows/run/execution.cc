@@ -961,7 +961,11 @@ std::string Execution::RunStep(std::string_view name, std::string_view tag,
     if (stopped_) throw Unwinding();
     new_bytes_ += step.value.size();
     changed_.at(taken->number).value = step.value;
-    if (!step.value.empty()) AddDetails(*taken, [&](StepDetails& details) { details.tag = tag; });
+    const auto describe = [&](StepDetails& details) {
+      details.tag = tag;
+      details.secrets = owner_.SecretsOfStateIn(step.value);
+    };
+    if (!step.value.empty()) AddDetails(*taken, describe);
   }
   bytes_ += step.value.size();
   return std::move(step.value);

@@ -65,6 +65,7 @@ class Execution final : private Steps, private StepNode::Listener {
     virtual uint32_t format_level() const { return 1; }          // Only matters for new steps.
     virtual bool keeps_histories() const { return true; }  // Of workflows that have completed.
     virtual std::string JsonOf(capnp::DynamicStruct::Reader) const { return ""; }  // No secrets.
+    virtual std::vector<std::string> SecretsOfStateIn(std::string_view /*bytes*/) { return {}; }
     // These throw OVERLOADED if the message has fields that only a newer program knows (P6.8).
     virtual void RequireKnownParams(const MethodInfo& /*method*/, std::string_view /*message*/) {}
     virtual void RequireKnownResults(uint64_t /*type*/, uint64_t /*interface_id*/,

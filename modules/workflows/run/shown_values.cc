@@ -112,6 +112,7 @@ ShownValues::OfStep ShownValues::Show(uint32_t number) {
   const StepDetails details = StepDetails::Decode(step.details);
   const Input* const outcome = OutcomeOf(number);
   const bool has_value = outcome != nullptr && outcome->kind == Input::Kind::kValue;
+  for (const std::string& secret : details.secrets) redaction_.LearnSecret(secret);
   if (step.kind == Step::Kind::NOTE) return OfNote(step, details.tag);
   if (step.kind == Step::Kind::RECEIVE && step.link < inputs_.size())
     return {.answer = Signal(inputs_[step.link])};

@@ -2,7 +2,10 @@
 
 #include <deque>
 
+#include "absl/strings/str_cat.h"
+#include "troupe/runtime/json_text.h"
 #include "troupe/runtime/program_build.h"
+#include "troupe/workflows/run/dead_compensation.h"
 #include "troupe/workflows/run/shown_values.h"
 
 namespace troupe::workflows {
@@ -24,7 +27,22 @@ void SetTime(OptionalTime::Builder out, int64_t nanoseconds) {
   if (nanoseconds != kNever) SetTime(out.initSome(), nanoseconds);
 }
 
-void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
+// A request that an operator has retried with success no longer counts as failed. Otherwise
+// somebody might refund again by hand.
+void ShowFailure(const Histories& histories, const std::string& id, const Record& record,
+                 std::string detail, schema::WorkflowInfo::Builder out) {
+  size_t failed = record.failed_compensations;
+  if (failed > 0) {
+    for (const std::string& resend : CompletedResends(histories, id, record)) {
+      absl::StrAppend(&detail, "; a retry has succeeded since, as workflow ", QuotedJson(resend));
+      if (--failed == 0) break;
+    }
+  }
+  out.setDetail(detail.c_str());
+  out.setFailedCompensations(static_cast<uint16_t>(failed));
+}
+
+void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record, std::string detail,
               schema::WorkflowInfo::Builder out) {
   out.setId(id.c_str());
   if (const auto* method = part.actor.type().FindMethod(record.interface_id, record.method_id))
@@ -33,7 +51,7 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   out.setRun(record.NameOfRun().c_str());
   out.setEnding(record.ending());
   out.setFailing(record.failing);
-  out.setDetail(CutText(record.detail, kFailureTextBytesMax).c_str());
+  ShowFailure(part.histories, id, record, std::move(detail), out);
   SetTime(out.initStarted(), record.started);
   if (record.ended()) {
     SetTime(out.initEnded(), absl::ToUnixNanos(part.EndOf(id, record)));
@@ -46,7 +64,6 @@ void ShowInfo(WorkflowPart& part, const std::string& id, const Record& record,
   out.setCancelRequested(record.cancelled || record.forced);
   out.setSteps(record.steps);
   out.setGeneration(record.generation);
-  out.setFailedCompensations(record.failed_compensations);
   if (record.build != 0) out.setBuild(NameOfBuild(record.build).c_str());
   const auto answers = Markers(record.markers, {}).StoredAnswers();
   auto markers = out.initMarkers(static_cast<unsigned>(answers.size()));
@@ -139,8 +156,10 @@ void ListWorkflows(WorkflowPart& part, schema::HasWorkflows::ListWorkflowsParams
                    schema::HasWorkflows::ListWorkflowsResults::Builder out) {
   const std::vector<std::string> ids = ListIds(part.histories, params);
   auto list = out.initWorkflows(static_cast<unsigned>(ids.size()));
-  for (unsigned i = 0; i < list.size(); ++i)
-    ShowInfo(part, ids[i], part.histories.Find(ids[i]).value(), list[i]);
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const Record record = part.histories.Find(ids[i]).value();
+    ShowInfo(part, ids[i], record, CutText(record.detail, kFailureTextBytesMax), list[i]);
+  }
 }
 
 void DescribeWorkflow(WorkflowPart& part, const Record& record,
@@ -148,8 +167,7 @@ void DescribeWorkflow(WorkflowPart& part, const Record& record,
                       schema::HasWorkflows::DescribeWorkflowResults::Builder out) {
   const std::string id = params.getId().cStr();
   ShownValues values(part, id, record);
-  ShowInfo(part, id, record, out.initWorkflow());
-  out.getWorkflow().setDetail(values.Prose(record.detail, kFailureTextBytesMax).c_str());
+  ShowInfo(part, id, record, values.Prose(record.detail, kFailureTextBytesMax), out.initWorkflow());
   out.setArguments(values.Arguments().c_str());
   out.setResult(values.Result().c_str());
 

@@ -349,6 +349,16 @@ std::string WorkflowPart::JsonOf(capnp::DynamicStruct::Reader message) const {
   return ToJsonWithoutSecrets(message, actor.self.worker.map());
 }
 
+std::vector<std::string> WorkflowPart::SecretsOfStateIn(std::string_view bytes) {
+  const std::optional<capnp::StructSchema>& schema = type().state;
+  Redaction redaction;
+  if (!state_has_secrets_) state_has_secrets_ = schema && redaction.LearnNames(*schema);
+  if (!*state_has_secrets_ || !schema || actor.kept.state.empty()) return {};
+  IncomingMessage state(PayloadOf(*actor.kept.state.bytes()), OriginOfTurns());
+  redaction.LearnValues(state.root().getAs<capnp::DynamicStruct>(*schema));
+  return redaction.ValuesIn(bytes);
+}
+
 bool WorkflowPart::IsMarkerOn(std::string_view name) {
   auto* const board = ModuleContext::NodeParts{host(), type().extensions}.Find<MarkerBoard>();
   return board == nullptr || board->IsOn(type().id, name);
@@ -376,6 +386,9 @@ void WorkflowPart::KeepDeadLetter(const std::string& id, const Record& record, c
   if (owed.undo.kind == Undo::Kind::kRequest) {
     if (!values) values.emplace(*this, id, record);
     dead->what = values->Prose(dead->what, kFailureTextBytesMax);
+    const std::string answer =
+        owed.end_step > owed.first_step ? values->Show(owed.end_step - 1).answer : "";
+    if (!answer.empty()) dead->error += "; the last answer was: " + CutText(answer, 200);
     dead->error = values->Prose(dead->error, kFailureTextBytesMax);
   }
   actor.kept.TellPart(actor.id(), kKeepDeadMethod, PackBytes(dead->Encode()));

@@ -82,6 +82,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   uint32_t format_level() const override { return actor.self.worker.map().format_level; }
   bool keeps_histories() const override { return history_kept_ > absl::ZeroDuration(); }
   std::string JsonOf(capnp::DynamicStruct::Reader message) const override;
+  std::vector<std::string> SecretsOfStateIn(std::string_view bytes) override;
   void RequireKnownParams(const MethodInfo& method, std::string_view message) override;
   void RequireKnownResults(uint64_t type, uint64_t interface_id, uint16_t method_id,
                            std::string_view message) override;
@@ -106,6 +107,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   std::map<std::string, Execution> executions_;        // The others are replayed when they go on.
   std::map<std::string, Execution::Lessons> lessons_;  // For the next Execution.
   HeldCalls held_{actor};
+  std::optional<bool> state_has_secrets_;  // By its schema. Set when it is first needed.
 
   // ---- Work for the time after the running turn, which may still be undone
   std::set<std::string> to_review_;

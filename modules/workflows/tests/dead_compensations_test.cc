@@ -52,8 +52,8 @@ TEST_F(DeadCompensationsTest, ARefusedRefundShowsItsRequestAndIsSentUnderANewKey
   const RepairEntry dead = OnlyDeadLetter();
   EXPECT_EQ(dead.what,
             "compensation \"request to https://pay.example\" of workflow \"1\" of Agency/own: POST "
-            R"(/refunds?order=7&token=<secret> {"cents": 450, "card":<secret>})");
-  EXPECT_THAT(dead.trouble, HasSubstr("answered 402"));
+            R"(/refunds?order=7&token=<secret> {"cents": 450, "card":"<secret>"})");
+  EXPECT_THAT(dead.trouble, HasSubstr("answered 402; the last answer was: no"));
   EXPECT_EQ(dead.params, "");
   EXPECT_EQ(Keys().size(), 1u);
 

@@ -123,6 +123,53 @@ TEST_F(WorkflowShownTest, NorDoesItShowInTheDeadLetterOfARequest) {
   EXPECT_THAT(dead.entries[0].what, ::testing::EndsWith("POST /refund/<secret> refund/<secret>"));
 }
 
+TEST_F(WorkflowShownTest, NorInAnErrorOrAfterTheStateHasAnotherSecret) {
+  script_ = [](Flow& flow, const Agency::Ref& /*partner*/) -> Task<void> {
+    flow.Step("enter", [](AgencyActor& self) { self.state_.iban = "DE02120300"; });
+    const WebRequest wait = Request("wait");
+    co_await Fetch(flow, wait);
+    const std::string from =
+        flow.Step("read", [](AgencyActor& self) { return "from " + self.state_.iban; });
+    flow.OnFailure(flow.Later({.url = "https://pay.example/refunds", .body = from}));
+    flow.Step("change", [](AgencyActor& self) { self.state_.iban = "FR76300060"; });
+    throw Error("no");
+  };
+  harness_.FakeWeb([](const WebRequest& sent) {
+    return WebAnswer{422, {}, "closed: " + sent.body};
+  });
+  Begin();
+  Book();
+  harness_.Advance(absl::Seconds(20));
+  EXPECT_THAT(Everything(), HasSubstr("closed: from <secret>"));
+  const RepairEntry dead = DeadLetters().entries.at(0);
+  EXPECT_THAT(dead.trouble, HasSubstr("closed: from <secret>"));
+  for (const std::string& text :
+       {Everything(), StatusOf(), harness_.Fails(At().BookResult("1")), dead.what, dead.trouble})
+    EXPECT_THAT(text, Not(HasSubstr("DE02")));
+}
+
+TEST_F(WorkflowShownTest, ARefundThatWasRetriedNoLongerCountsAsFailed) {
+  script_ = [](Flow& flow, const Agency::Ref& /*partner*/) -> Task<void> {
+    flow.OnFailure(flow.Later(Request("refund")));
+    co_await Fail("no");
+  };
+  const auto failed = [this] {
+    return harness_.Await(At().DescribeWorkflow("1")).getWorkflow().getFailedCompensations();
+  };
+  Begin();
+  for (const bool retries : {false, true}) {
+    statuses_["refund"] = 403;
+    retries ? (void)DeadLetters(RepairAction::kRetry) : Book();
+    harness_.Advance(absl::Seconds(20));
+    EXPECT_EQ(failed(), 1);
+  }
+  statuses_.clear();
+  DeadLetters(RepairAction::kRetry);
+  harness_.Advance(absl::Seconds(2));
+  EXPECT_EQ(failed(), 0);
+  EXPECT_THAT(StatusOf(), HasSubstr("a retry has succeeded since, as workflow \"1/retry-"));
+}
+
 TEST_F(WorkflowShownTest, OneWhoseRequestKeepsFailingIsListedAndCanBeTriedNow) {
   script_ = [](Flow& flow, Agency::Ref) -> Task<void> {
     const WebRequest charge = Request("charge");
