@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/schemas/secrets.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
 
@@ -253,6 +254,9 @@ struct Comparison {
     if (!outer.isStruct() || form != ValueForm::kPlain)
       Refuse("a struct or a map before each dot", path);
     KJ_IF_MAYBE (field, outer.asStruct().findFieldByName({name.c_str(), name.size()})) {
+      // Otherwise a few queries would reveal it, letter by letter.
+      if (IsSecret(*field) && op != Operator::kIs && op != Operator::kIsNot)
+        Refuse("= or != after the secret " + name, kOperators[static_cast<int>(op)]);
       type = field->getType();
       return StepIntoField(*field);
     }

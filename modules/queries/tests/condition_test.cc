@@ -133,6 +133,15 @@ TEST(Condition, SaysWhatItExpected) {
   for (const auto& [text, error] : cases) EXPECT_THAT(Verdict(text), ::testing::HasSubstr(error));
 }
 
+TEST(Condition, ComparesASecretOnlyAsAWhole) {
+  capnp::MallocMessageBuilder message;
+  auto state = message.initRoot<ErrandState>();
+  state.setPin("4711");
+  EXPECT_EQ(Verdict("pin = 4711", state.asReader()), "yes");
+  for (const char* text : {"pin > 4", "pin contains 47"})
+    EXPECT_THAT(Verdict(text, state.asReader()), ::testing::HasSubstr("after the secret pin"));
+}
+
 TEST(Condition, RefusesAnyNonsenseInItsOwnWords) {
   const std::string pieces[] = {"total", "tags",       "buyer", "delivery", "days",
                                 "size",  ".",          ".",     " ",        "=",
