@@ -50,6 +50,10 @@ void PrintIndex(const HostedType& type, const StateIndex& index, const ClusterSt
     std::cout << line.text() << "\n";
     return;
   }
+  if (index.name.empty()) {
+    std::cout << type.name << ": an index of some programs " << standing.Describe() << "\n";
+    return;
+  }
   std::cout << type.name << " " << index.name << " (" << absl::StrJoin(by, ", ")
             << (by.empty() || !order ? "" : "; ") << (order ? "order " + *order : "") << ") "
             << standing.Describe() << "\n";
@@ -88,7 +92,7 @@ int RunFindCommand(const std::vector<std::string>& arguments) {
   const SendOptions options = SendOptions::From(OptionsOf(command));
   const auto schema =
       calls.SchemaOf(IndexedType(command.words[0], *map)).wait(connection.wait_scope());
-  const auto index = IndexNamed(*schema, command.words[1]);
+  const auto index = IndexNamed(*schema, command.words[1], *map);
   if (!index.ok()) Throw(Unimplemented(std::string(index.status().message())));
   for (uint64_t left = limit == 0 ? UINT64_MAX : limit; left > 0 && std::cout;) {
     lookup.range.limit = std::min<uint64_t>(left, kIndexPageMax);
@@ -148,6 +152,8 @@ int RunIndexesCommand(const std::vector<std::string>& arguments) {
       for (const StateIndex& index : IndexesOf(*state))
         PrintIndex(type, index, *map, command.cluster.json);
     }
+    for (const uint64_t id : IndexesOfOtherPrograms(*schema, *map))
+      PrintIndex(type, {"", id}, *map, command.cluster.json);
   }
   std::cout << std::flush;
   return 0;

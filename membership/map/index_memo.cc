@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/membership/map/membership_mutations.h"
@@ -44,6 +45,17 @@ std::string IndexMemo::PrefixOf(std::optional<uint64_t> type) {
 
 std::string IndexMemo::KeyOf(uint64_t type, uint64_t index) {
   return PrefixOf(type) + absl::StrFormat("%016x", index);
+}
+
+std::vector<uint64_t> IndexMemo::IndexesOf(uint64_t type, const ClusterState& map) {
+  const std::string prefix = PrefixOf(type);
+  std::vector<uint64_t> ids;
+  for (const Memo& memo : map.memos) {
+    if (uint64_t id = 0;
+        memo.key.starts_with(prefix) && absl::SimpleHexAtoi(memo.key.substr(prefix.size()), &id))
+      ids.push_back(id);
+  }
+  return ids;
 }
 
 IndexMemo IndexMemo::Decode(std::string_view bytes) {

@@ -22,6 +22,7 @@ struct IndexMemo {
   // `index` is StateIndex::id.
   static std::string KeyOf(uint64_t type, uint64_t index);
   static std::string PrefixOf(std::optional<uint64_t> type);  // Nothing stands for all types.
+  static std::vector<uint64_t> IndexesOf(uint64_t type, const ClusterState& map);  // With a memo.
   static IndexMemo Decode(std::string_view bytes);
   std::string Encode() const;
 };

@@ -8,6 +8,7 @@
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/json/json_document.h"
 #include "troupe/json/json_message.h"
+#include "troupe/membership/map/index_memo.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -45,13 +46,28 @@ std::string JsonOfBound(const StateIndex& index, const std::string& text) {
 
 }  // namespace
 
-absl::StatusOr<StateIndex> IndexNamed(const TypeSchema& type, const std::string& name) {
+std::vector<uint64_t> IndexesOfOtherPrograms(const TypeSchema& type, const ClusterState& map) {
+  std::vector<uint64_t> ids = IndexMemo::IndexesOf(type.id(), map);
+  if (const auto& state = type.state()) {
+    for (const StateIndex& index : IndexesOf(*state)) std::erase(ids, index.id);
+  }
+  return ids;
+}
+
+absl::StatusOr<StateIndex> IndexNamed(const TypeSchema& type, const std::string& name,
+                                      const ClusterState& map) {
   std::vector<std::string> names;
   if (const auto& state = type.state()) {
     for (StateIndex& index : IndexesOf(*state)) {
       if (index.name == name) return std::move(index);
       names.push_back(index.name);
     }
+  }
+  if (const auto others = IndexesOfOtherPrograms(type, map); !others.empty()) {
+    Throw(Overloaded(absl::StrCat("not all programs know an index \"", name, "\" of ", type.name(),
+                                  ", and one that only some declare ",
+                                  IndexStanding::Of(map, type.id(), others[0]).Describe()),
+                     ErrorCode::kIndexIncomplete));
   }
   return absl::NotFoundError(
       absl::StrCat("type ", type.name(), " has no index \"", name, "\"; ",

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "troupe/http/json/json_calls.h"
@@ -20,8 +21,13 @@ struct JsonLookup {
   IndexRange<> range = {};
 };
 
-// Returns the index with this name. Errors: NotFound, with the names that the type has.
-absl::StatusOr<StateIndex> IndexNamed(const TypeSchema& type, const std::string& name);
+// Returns the ids of the type's indexes that this schema lacks, as during an update or a rollback.
+std::vector<uint64_t> IndexesOfOtherPrograms(const TypeSchema& type, const ClusterState& map);
+
+// Returns the index with this name. Throws OVERLOADED (kIndexIncomplete) if another program may
+// have it. Errors: NotFound, with the names that the type has.
+absl::StatusOr<StateIndex> IndexNamed(const TypeSchema& type, const std::string& name,
+                                      const ClusterState& map);
 
 // Throws FAILED at once if the lookup does not fit the schema. The task rejects as a call does.
 Task<IndexPage> LookUp(JsonCalls& calls, const TypeSchema& type, const StateIndex& index,

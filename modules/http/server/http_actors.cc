@@ -95,7 +95,7 @@ Task<HttpReply> FindActors(Host& host, JsonCalls& calls, const HttpRequest& requ
     auto fetching = calls.SchemaOf(*type);
     schema = co_await fetching;
   }
-  const auto index = IndexNamed(*schema, request.path[2]);
+  const auto index = IndexNamed(*schema, request.path[2], *map);
   if (!index.ok()) co_return Problem(404, std::string(index.status().message()));
   ActorQuery shown;
   SendOptions options;

@@ -42,7 +42,7 @@ Payload PayloadOfState(std::string_view bytes) {
 std::string NameOfPatcher(const InboundCall& call, std::string_view claimed) {
   const CallerInfo caller = WhoCalls(call.header().metadata);
   if (!caller.name().empty()) return caller.name();
-  return claimed.empty() ? "unknown" : absl::StrCat(std::string(claimed), " (not verified)");
+  return absl::StrCat(claimed.empty() ? "unknown" : std::string(claimed), " (not verified)");
 }
 
 class PatchPart final : public DeepPart {

@@ -7,6 +7,7 @@
 #include "exported_actors.h"
 #include "mutating.h"
 #include "seeds.h"
+#include "simulated_web.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/queries/index/index_mutations.h"
@@ -363,6 +364,9 @@ TEST_P(IndexTest, IsFilledAgainAfterARollback) {
     StartAgain("a", former_);
     cluster_->Run(absl::Seconds(5));
     EXPECT_THAT(ErrorOfLookup(), HasSubstr("node a"));
+    WebClient& web = SimulatedWeb::Of(cluster_->world().machine("client").control());
+    const std::string url = "http://" + cluster_->AddressOf("a") + "/indexes/Errand/byWeight";
+    EXPECT_THAT(cluster_->Await(web.Send({url})).body, HasSubstr("index-incomplete"));
     StartAgain("a", registry_);
     cluster_->Run(absl::Seconds(2));
     Calm(storm);

@@ -244,7 +244,7 @@ class PlainValues(unittest.TestCase):
         self.assertEqual(find().actors, twins)
         with self.assertRaisesRegex(BadRequest, "members battery"):
             self.client.find("Twin", "byBattery")
-        with self.assertRaisesRegex(BadRequest, "no index byAge; expected byBattery"):
+        with self.assertRaisesRegex(BadRequest, 'no index "byAge"; expected one of byBattery'):
             self.client.find("Twin", "byAge")
 
     def test_are_the_same_for_the_command_in_urls_and_in_conditions(self):

@@ -13,7 +13,7 @@ from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Iterator, Mapp
 from urllib.parse import quote, urlencode
 
 from ._actor import Actor, Named, Page, bytes_of
-from ._errors import CallFailed, DeclaredError, TroupeError, declared_error
+from ._errors import BadRequest, CallFailed, DeclaredError, TroupeError, declared_error
 from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes, Request
 from ._schema import Schema
@@ -80,6 +80,14 @@ class _Client:
     ) -> Page:
         deadline = time.monotonic() + (self._timeout if timeout is None else _checked(timeout))
         schema = await self._schema_with("indexes", type, index, deadline)
+        if not schema.has("indexes", type, index):
+            # A node says whether the name is wrong, or keeps the client waiting during an update.
+            try:
+                await self._nodes.ask(Request("GET", _path("indexes", type, index), deadline))
+            except BadRequest as e:
+                if e.status != 400:  # That only misses the values.
+                    raise
+            schema = await self._schema_with("indexes", type, index, deadline)
         name, known = schema.find("indexes", type, index)
         query.update(schema.to_json(known.params, values, f"{type}.{name}"))
         texts = {part: one if isinstance(one, str) else _TO_JSON(one) for part, one in query.items()}

@@ -85,13 +85,12 @@ class Schema:
     def find(self, area: str, type_name: str, method: str) -> Tuple[str, Method]:
         """Returns a method and its name in the schema."""
         methods = self.methods.get((area, type_name))
-        what, part = ("indexes of the type", "index") if area == "indexes" else ("the type", "method")
         if methods is None:
             types = (name for one, name in self.methods if one == area)
-            raise BadRequest(f"no node knows {what} {type_name}; expected {one_of(types)}")
+            raise BadRequest(f"no node knows the type {type_name}; expected {one_of(types)}")
         name = method
         if name not in methods:
-            name = schema_name(method, methods, f"type {type_name} has no {part}")
+            name = schema_name(method, methods, f"type {type_name} has no method")
         return name, methods[name]
 
     def to_json(self, kind: Type, value: Any, where: str) -> Any:
