@@ -67,9 +67,9 @@ std::optional<DevBuilds::Stamp> DevBuilds::ReadStamp() const {
 
 SharedDevBuild DevBuilds::Copy() {
   const int number = count_ + 1;
-  const SharedDevBuild build(new DevBuild{folder_ / absl::StrCat(number) / program_.filename(),
-                                          absl::StrCat("build ", number)},
-                             DeleteBuild);
+  SharedDevBuild build(new DevBuild{folder_ / absl::StrCat(number) / program_.filename(),
+                                    absl::StrCat("build ", number)},
+                       DeleteBuild);
   std::error_code error;
   std::filesystem::create_directory(build->copy.parent_path(), error);
   if (!error) std::filesystem::copy_file(program_, build->copy, error);
