@@ -12,7 +12,7 @@ rooms=("$@") status=0
 # Reports sub-folders that are missing in the list of ROOMs.
 for folder in "$layer"/*/; do
   folder=${folder%/}
-  [[ " ${rooms[*]} tests samples command page " == *" ${folder##*/} "* ]] ||
+  [[ " ${rooms[*]} tests samples command page docs " == *" ${folder##*/} "* ]] ||
     { echo "$folder: not among the ROOMS of $layer/CMakeLists.txt" >&2; status=1; }
 done
 while ((${#rooms[@]})); do
