@@ -961,7 +961,7 @@ std::string Execution::RunStep(std::string_view name, std::string_view tag,
     if (stopped_) throw Unwinding();
     new_bytes_ += step.value.size();
     changed_.at(taken->number).value = step.value;
-    const auto describe = [&](StepDetails& details) {
+    auto describe = [&](StepDetails& details) {
       details.tag = tag;
       details.secrets = owner_.SecretsOfStateIn(step.value);
     };
