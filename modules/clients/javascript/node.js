@@ -4,6 +4,7 @@ import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
+import { Revocations } from "./revocations.js";
 import { byNode, transports } from "./transport.js";
 
 // The certificates of all nodes have this name. They rarely have that of a forwarded port.
@@ -11,13 +12,15 @@ const nodeName = "troupe-node";
 
 export function fetchWithCertificates(directory) {
   const read = (file) => readFileSync(join(directory, file));
+  const revocations = new Revocations(join(directory, "ca.crl"));
   const certificates = {
     ca: read("ca.crt"),
     cert: read("tls.crt"),
     key: read("tls.key"),
-    // Returns an error only if the certificate has neither name.
+    // Returns an error if the certificate is revoked, or has neither name.
     checkServerIdentity: (host, shown) =>
-      checkServerIdentity(nodeName, shown) && checkServerIdentity(host, shown),
+      revocations.check(shown) ?? (checkServerIdentity(nodeName, shown) && checkServerIdentity(host, shown)),
+    maxCachedSessions: 0, // A resumed session would skip that check.
   };
   // A new connection costs much more than a call, so calls share some. Topics need one each.
   const calls = new Agent({ keepAlive: true, maxSockets: 32, ...certificates });

@@ -7,6 +7,7 @@ import base64
 import hmac
 import json
 import select
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -225,6 +226,32 @@ class Cases:
             self.assertEqual(self.deposit(), {"balance": 1})
             self.ask("connect", urls=urls, certs=f"{others}/client")
             self.assertIn("kind", self.deposit(timeout=0.2))
+
+    def test_a_node_with_a_revoked_certificate_gets_no_call(self) -> None:
+        folder = Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
+        ours, old = folder / "ours", folder / "old"
+
+        def certs(*words: str) -> None:
+            subprocess.run([program("troupe"), "certs", *words, ours], check=True, capture_output=True)
+
+        certs("--client", "ann")
+        certs()
+        certs("revoke", "ann")
+        shutil.copytree(ours, old)
+        with Cluster("troupe-bank", certs=str(old)) as cluster:
+            self.ask("connect", urls=cluster.urls, certs=f"{ours}/client")
+            self.assertEqual(self.deposit(), {"balance": 1})  # The list has only another certificate.
+
+            self.ask("connect", urls=cluster.urls, certs=f"{ours}/client")
+            certs("revoke", "node")  # After the client's start, but before its first connection.
+            self.assertIn("kind", self.deposit(timeout=0.5))
+            self.ask("connect", urls=cluster.urls, certs=f"{ours}/client")
+            (ours / "client/ca.crl").write_text("")  # As while it is copied.
+            self.assertIn("kind", self.deposit(timeout=0.5))
+
+            self.assertIsNotNone(self.ask("connect", urls=cluster.urls, certs=f"{ours}/client"))
+            self.ask("connect", urls=cluster.urls, certs=f"{old}/client")
+            self.assertEqual(self.deposit(), {"balance": 2})
 
     # ---- Silence
 

@@ -55,6 +55,10 @@ class BlockingStream:
         self._sock = sock
         self._deadline: Optional[float] = None
 
+    def tls(self) -> ssl.SSLSocket:
+        """Only for a connection with TLS."""
+        return cast(ssl.SSLSocket, self._sock)
+
     def expire_at(self, deadline: Optional[float]) -> None:
         """Sets the time (time.monotonic()) after which sending and receiving fail."""
         self._deadline = deadline
@@ -151,6 +155,12 @@ class AsyncStream(asyncio.Protocol):
         self._has_ended = False
         self._error: Optional[Exception] = None
         self._waiter: Optional[asyncio.Future[None]] = None
+
+    def tls(self) -> ssl.SSLObject:
+        """Only for a connection with TLS."""
+        if self._has_ended:  # The transport has then forgotten it.
+            raise self._error or ConnectionResetError("the node has closed the connection")
+        return cast(ssl.SSLObject, self._transport.get_extra_info("ssl_object"))
 
     def expire_at(self, deadline: Optional[float]) -> None:
         """Sets the time (time.monotonic()) after which sending and receiving fail."""

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 from ._errors import NoAnswer, NotAllowed, Overloaded, TroupeError, error_of, object_in
 from ._http import Connection
 from ._io import Io
+from ._revocations import Revocations
 from ._sessions import Sessions
 from ._silence import Patience, first_answer
 from ._tokens import Tokens, claims_of
@@ -113,6 +114,7 @@ class Nodes:
         self._tls: Optional[ssl.SSLContext] = None
         if any(node.url.startswith("https") for node in self._nodes):
             self._tls = _tls_context(certs)
+        self._revocations = Revocations(Path(certs, "ca.crl")) if certs else None
         self._tls_name = _CERTIFICATE_NAME if certs else ""
         self._open: Dict[int, Connection] = {}
         self._closed = False
@@ -488,6 +490,12 @@ class Nodes:
         tls = self._tls if node.url.startswith("https") else None
         name = self._tls_name or node.host
         stream = await self.io.connect(node.host, node.port, tls, name, deadline)
+        if self._revocations is not None:
+            try:
+                self._revocations.check(stream.tls())
+            except BaseException:
+                stream.close()
+                raise
         connection = Connection(stream)
         with self._lock:
             self._open[id(connection)] = connection
