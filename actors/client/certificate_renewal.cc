@@ -70,7 +70,7 @@ kj::Promise<void> CertificateRenewal::Run() {
 
 void CertificateRenewal::TakeUp(absl::StatusOr<Certificates> read) {
   Host& host = machine_.control();
-  EndExpiredClients(host);
+  EndExpiredPeers(host);
   // `troupe run` deletes the directory as soon as the node has started, to protect the keys.
   if (!std::exchange(gone_, absl::IsNotFound(read.status())) && gone_) {
     host.log().Info("the directory of the certificates is gone; the old ones stay in use",

@@ -22,8 +22,8 @@ std::vector<std::string> CertificateNotices(Host& host);
 // A fingerprint of the authorities and revocations in use, or 0 without certificates.
 uint32_t TrustFingerprint(Host& host);
 
-// Ends the connections of clients whose certificates have expired since their handshakes.
-void EndExpiredClients(Host& host);
+// Ends the connections of peers whose certificates have expired since their handshakes.
+void EndExpiredPeers(Host& host);
 
 // Returns an error if `next` must not replace `current`: if it lacks revocations that `current`
 // has, or no longer has the authority of this process's own certificate. Both must have passed

@@ -33,8 +33,7 @@ void CertificateStore::Peer::EndIfDistrusted() {
     return std::ranges::any_of(chain_, [&](const auto& one) { return serials.contains(one); });
   };
   if (is_in(store_.context_->revoked)) return End("is revoked");
-  if (end_ != absl::InfiniteFuture() && !is_in(store_.context_->authorities))
-    End("is of an authority that is not in ca.crt");
+  if (!is_in(store_.context_->authorities)) End("is of an authority that is not in ca.crt");
 }
 
 void CertificateStore::Peer::End(const char* fault) {
@@ -90,6 +89,7 @@ std::vector<std::string> CertificateStore::Notices(absl::Time now) const {
   }
   std::set<std::pair<absl::Time, std::string>> clients;
   for (const Peer* peer : peers_) {
+    if (peer->name_ == kNodeCertificateName) continue;  // Each node reports its own certificate.
     if (peer->end_ - now <= kRenewBefore) clients.emplace(peer->end_, peer->name_);
     if (clients.size() > kExpiringClientsNamed) clients.erase(std::prev(clients.end()));
   }
@@ -115,7 +115,7 @@ uint32_t TrustFingerprint(Host& host) {
   return context ? context->trust : 0;
 }
 
-void EndExpiredClients(Host& host) {
+void EndExpiredPeers(Host& host) {
   SecurityOf(host)->certificates.EndExpired(host.clock().WallNow());
 }
 

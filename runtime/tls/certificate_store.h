@@ -1,9 +1,8 @@
 // CertificateStore: the certificates that all threads of a machine use. Thread-safe.
 //
 // New certificates are used for new connections. An open connection ends if the peer's certificate
-// is revoked. A client's connection also ends if its certificate expires, or if its authority is no
-// longer trusted. Links between nodes stay open in these two cases, so that a forgotten renewal
-// loses no state.
+// is revoked or expires, or if its authority is no longer trusted. A peer that has renewed its
+// certificate meanwhile connects again at once.
 #pragma once
 
 #include <atomic>
@@ -26,7 +25,7 @@ class CertificateStore {
   class Peer {
    public:
     // `chain` has the SerialOf() of each certificate in the peer's chain. `end` is the time at
-    // which the first of them expires, or InfiniteFuture() if the peer is a node.
+    // which the first of them expires.
     Peer(CertificateStore& store, int socket, std::string name, std::vector<std::string> chain,
          absl::Time end);
     ~Peer();
@@ -49,7 +48,7 @@ class CertificateStore {
   void Set(const Certificates& certificates);     // Throws unless CheckCertificates() accepts them.
   std::shared_ptr<const TlsContext> Get() const;  // Null if the machine has no certificates.
 
-  // Ends the connections of clients whose certificates have expired.
+  // Ends the connections of peers whose certificates have expired.
   void EndExpired(absl::Time now);
   // These two record what Notices() reports: when a certificate expires, and why new files were
   // refused.

@@ -136,12 +136,11 @@ kj::Promise<void> TlsStream::Handshake(Encryption& loop) {
     const auto* const chain = SSL_get0_verified_chain(ssl());
     std::vector<std::string> serials;
     const std::string name = CommonNameOf(*SSL_get0_peer_certificate(ssl()));
-    const bool is_node = name == kNodeCertificateName;
     absl::Time end = absl::InfiniteFuture();
     for (int i = 0; i < sk_X509_num(chain); ++i) {
       const X509& certificate = *sk_X509_value(chain, i);
       serials.push_back(SerialOf(certificate));
-      if (!is_node) end = std::min(end, EndOf(certificate));
+      end = std::min(end, EndOf(certificate));
     }
     peer_ = std::make_unique<CertificateStore::Peer>(security.certificates, getFd().orDefault(-1),
                                                      name, std::move(serials), end);

@@ -43,6 +43,14 @@ class CertificateLife : public CertificatesTest {
     nodes.Kill(index, SIGHUP);
     EXPECT_TRUE(Logs(nodes.nodes()[index], "new certificates are in use", times));
   }
+  // Gives the nodes a certificate that expires in a few seconds. Returns when it does.
+  absl::Time SignBriefly(const std::string& folder) {
+    const absl::Time end = absl::Now() + absl::Seconds(8);
+    Sign(folder, kNodeCertificateName, ours_,
+         absl::FormatTime("-startdate 200101000000Z -enddate %y%m%d%H%M%SZ", end,
+                          absl::UTCTimeZone()));
+    return end;
+  }
   const std::string ours_ = "certs/authority/ca";
 };
 
@@ -286,6 +294,57 @@ TEST_F(CertificateLife, AnOpenConnectionOfAClientEndsWhenItsCertificateExpires) 
       brief.Get<Greeter>("x", {.deadline = absl::Seconds(1)}).Greet("a").Wait();
   };
   EXPECT_ANY_THROW(go_on());
+}
+
+TEST_F(CertificateLife, LinksOfNodesEndWhenTheirCertificateExpiresAndARenewalBringsAllBack) {
+  const absl::Time end = SignBriefly("certs/node");
+  ClusterProcesses nodes(Plan(3));
+  nodes.StartAll();
+  Client client({.nodes = nodes.addresses(), .certs = certs() + "/client"});
+  for (const char* key : {"x", "y", "z"}) client.Get<Greeter>(key).Greet("a").Wait();
+  const auto go_on = [&] {
+    for (; absl::Now() < end + kLimit; absl::SleepFor(absl::Milliseconds(50)))
+      client.Get<Greeter>("probe", {.deadline = absl::Seconds(2)}).Greet("a").Wait();
+  };
+  ASSERT_ANY_THROW(go_on());
+  // Of the two ends of a link, only the one that looks first says why.
+  const auto has_ended_a_link = [](const NodeProcess& node) {
+    return TimesLogged(node, "the TLS peer's certificate has expired") > 0;
+  };
+  while (std::ranges::none_of(nodes.nodes(), has_ended_a_link))
+    ASSERT_LT(absl::Now(), end + kLimit);
+
+  Troupe("certs " + certs());
+  for (size_t i = 0; i < 3; ++i) Reload(nodes, i, 1);
+  for (const char* key : {"x", "y", "z"})
+    EXPECT_EQ(client.Get<Greeter>(key).Greet("a").Wait().times, 2u) << key;
+}
+
+TEST_F(CertificateLife, NoCallFailsWhenTheCertificateOfOpenLinksExpiresAfterItsRenewal) {
+  const absl::Time end = SignBriefly("certs/node");
+  ClusterProcesses nodes(Plan(3));
+  nodes.StartAll();
+  for (const auto& node : nodes.nodes()) ASSERT_TRUE(Logs(node, "ready"));
+  SteadyCalls calls(nodes, certs() + "/client");
+  Troupe("certs " + certs());
+  for (size_t i = 0; i < 3; ++i) Reload(nodes, i, 1);
+  absl::SleepFor(end + absl::Seconds(4) - absl::Now());
+}
+
+TEST_F(CertificateLife, TheLinksOfANodeEndWithItsAuthority) {
+  Shell("cp -r certs/node old");
+  auto plan = Plan(2);
+  plan.places[0].arguments = std::exchange(plan.arguments, {});
+  plan.places[1].arguments = {"--certs", directory_ + "/old"};
+  ClusterProcesses nodes(plan);
+  nodes.StartAll();
+  for (const auto& node : nodes.nodes()) ASSERT_TRUE(Logs(node, "ready"));
+  for (size_t step = 1; step <= 3; ++step) {
+    Troupe("certs rotate " + certs());
+    Reload(nodes, 0, step);
+  }
+  EXPECT_TRUE(Logs(nodes.nodes()[0],
+                   "the TLS peer's certificate is of an authority that is not in ca.crt"));
 }
 
 TEST_F(CertificateLife, NoCallFailsWhenTheNodesAreRevokedWithTheirGossipKey) {
