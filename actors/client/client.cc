@@ -49,6 +49,7 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
                             Payload params, const SendOptions& options) override {
     if (client_ == nullptr) return Disconnected("the client has ended");
     if (ChangesFromBody(target, options)) return RejectedCall(OrdinaryCallInBody());
+    client_->observers_.BeforeCall(params, options.metadata, client_->map());
     return client_->caller_.Call({target, interface_id, method_id}, std::move(params), options,
                                  client_->options_.metadata, client_->options_.fail_fast);
   }
@@ -90,6 +91,7 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
     if (host() == nullptr) return Disconnected("the client has ended");
+    caller_->client_->observers_.BeforeCall(params, options.metadata, caller_->client_->map());
     // Pass on only the deadline and the metadata. The ids in `options` are for the journals of
     // actors, and a scope that has begun must not fail fast on overload.
     return caller_->caller_->Call({target, interface_id, method_id}, std::move(params),
@@ -138,7 +140,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       router_(host, links_, *this, 0),
       caller_(router_),
       origin_(kj::refcounted<ClientOrigin>(*this)),
-      observers_(host, links_, worker_),
+      observers_(host, links_, worker_, options_.metadata),
       finder_(host, options_.nodes, links_, router_, troubles_,
               [this](SharedMap map) { OnChoice(std::move(map)); }) {
   Require(!options_.nodes.empty(),

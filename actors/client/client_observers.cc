@@ -5,6 +5,7 @@
 
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/call_wire.h"
+#include "troupe/actors/calls/observer_tokens.h"
 #include "troupe/actors/calls/ref_message.h"
 
 namespace troupe {
@@ -14,12 +15,41 @@ kj::Own<ObserverMailbox> ClientObservers::Add(uint64_t type, kj::Own<ActorBase> 
   const bool first = observers_ == nullptr;
   if (first) observers_ = std::make_unique<Observers>(host_, worker_);
   auto mailbox = observers_->Add(type, kj::mv(object), kj::mv(origin));
-  if (first) {
-    for (const auto& node : links_.wanted()) {
-      if (auto* link = links_.Find(node)) Announce(node, *link, map);
-    }
-  }
+  if (first) AnnounceToAll(map);
   return mailbox;
+}
+
+void ClientObservers::NoteToken(const Payload& params, const CallMetadata& metadata,
+                                const SharedMap& map) {
+  const std::string_view token = metadata.Find(kAuthorization);
+  if (token.empty() || token == usual_token_ || !HasObserverIn(params)) return;
+  const bool is_new = std::erase(tokens_, token) == 0;
+  tokens_.emplace_front(token);
+  if (!is_new) return;
+  size_t bytes = usual_token_.size();
+  for (const std::string& one : tokens_) bytes += one.size();
+  for (; tokens_.size() >= kObserverTokensMax || bytes > kObserverTokenBytesMax; tokens_.pop_back())
+    bytes -= tokens_.back().size();
+  AnnounceToAll(map);
+}
+
+// The table of refs follows the message, if that has any (ref_message.h).
+bool ClientObservers::HasObserverIn(const Payload& params) const {
+  const auto words = params.words();
+  const capnp::word* const end = capnp::FlatArrayMessageReader(words).getEnd();
+  if (end == words.end()) return false;
+  capnp::FlatArrayMessageReader table(kj::arrayPtr(end, words.end()));
+  const auto refs = table.getRoot<wire::RefTable>().getRefs();
+  for (unsigned i = 0; i < refs.size(); ++i) {
+    if (Owns(DecodeActor(refs[i]))) return true;
+  }
+  return false;
+}
+
+void ClientObservers::AnnounceToAll(const SharedMap& map) {
+  for (const auto& node : links_.wanted()) {
+    if (auto* link = links_.Find(node)) Announce(node, *link, map);
+  }
 }
 
 void ClientObservers::OnLinkUp(const std::string& node, Link& link, const SharedMap& map) {
@@ -36,7 +66,14 @@ void ClientObservers::Announce(const std::string& node, Link& link, const Shared
   auto secret = message.initRoot<wire::ObserveFrame>().initSecret();
   secret.setHi(observers_->secret().hi);
   secret.setLo(observers_->secret().lo);
-  link.stream().Send(wire::KIND_OBSERVE, message);
+  capnp::MallocMessageBuilder tokens;
+  const auto count = static_cast<unsigned>(tokens_.size()) + (usual_token_.empty() ? 0 : 1);
+  auto list = tokens.getRoot<capnp::AnyPointer>().initAs<capnp::List<capnp::Data>>(count);
+  for (unsigned i = 0; i < count; ++i) {
+    const std::string& token = i < tokens_.size() ? tokens_[i] : usual_token_;
+    list.set(i, kj::arrayPtr(token.data(), token.size()).asBytes());
+  }
+  link.stream().Send(wire::KIND_OBSERVE, message, tokens);
 }
 
 void ClientObservers::OnCall(const std::string& node, Frame& frame) {

@@ -31,6 +31,9 @@ ObserverLinks::~ObserverLinks() noexcept(false) { CloseAll(); }
 
 void ObserverLinks::Claim(uint64_t session, Link& link, const Id128& secret) {
   const Id128 client = ObserverClient(secret);
+  // A client claims its link again when it has a new token. That must end no calls.
+  const auto known = sessions_of_.find(client);
+  if (known != sessions_of_.end() && known->second.back() == session) return;
   Close(session);
   auto& claimed = links_[session];
   claimed.link = &link;

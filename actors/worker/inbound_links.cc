@@ -128,6 +128,7 @@ void InboundLinks::Close(std::map<uint64_t, Session>::iterator session) {
   if (link->peer().role == Role::kClient) clients_.Remove(session->second.address);
   session_of_.erase(link.get());
   owner_.OnClosed(*link);
+  if (const auto claim = session->second.claim) claims_.erase(*claim);
   observers_.Close(session->first);
   schemas_.Close(session->first);
   DestroyLater(self_.tasks, kj::mv(link));  // Code of the link may be running now.
@@ -169,10 +170,7 @@ void InboundLinks::OnFrame(Link& link, Frame& frame) {
       }
       return;
     case wire::KIND_OBSERVE:
-      if (link.peer().role == Role::kClient) {
-        const auto secret = frame.header<wire::ObserveFrame>().getSecret();
-        observers_.Claim(id, link, {secret.getHi(), secret.getLo()});
-      }
+      if (link.peer().role == Role::kClient) OnObserveFrame(id, session, frame);
       return;
     case wire::KIND_ANSWER:
       return observers_.OnAnswer(id, frame);
@@ -322,6 +320,17 @@ void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outco
   SendAnswer(it->second.link->stream(), number, std::move(outcome), self_.map_version());
 }
 
+// ---- Observers
+
+void InboundLinks::OnObserveFrame(uint64_t id, Session& session, Frame& frame) {
+  const auto shown = frame.header<wire::ObserveFrame>().getSecret();
+  const Id128 secret{shown.getHi(), shown.getLo()};
+  ObserverRights rights(session.identity, frame.payload());
+  if (session.claim) claims_.erase(*session.claim);
+  session.claim = claims_.emplace(ObserverClient(secret), std::move(rights));
+  observers_.Claim(id, *session.link, secret);
+}
+
 void InboundLinks::CallObserver(kj::Own<InboundCall> call) {
   const auto key = ObserverKey::Decode(call->header().actor.key);
   if (!key) {
@@ -329,7 +338,26 @@ void InboundLinks::CallObserver(kj::Own<InboundCall> call) {
         absl::StrCat("the key of ", self_.NameOf(call->header().actor),
                      " begins with bytes that are reserved for observers: use another key")));
   }
+  if (auto why = WhyNotObserved(call->header(), key->client)) return call->Finish(*std::move(why));
   observers_.Call(kj::mv(call), *key);
+}
+
+// The error is DISCONNECTED, because actors then drop the ref. That of a one-way call reaches
+// nobody, so the log has it, too.
+std::optional<kj::Exception> InboundLinks::WhyNotObserved(const CallHeader& call,
+                                                          const Id128& client) {
+  const Authorizer* const authorizer = self_.rights.authorizer();
+  if (authorizer == nullptr) return std::nullopt;
+  const auto [first, end] = claims_.equal_range(client);
+  if (first == end) return std::nullopt;  // The call will find no link.
+  const auto why = std::prev(end)->second.WhyNot(call, *authorizer, self_.registry, *self_.map);
+  if (!why) return std::nullopt;
+  const std::string error =
+      absl::StrCat("the client of observer ", call.actor.ToString(),
+                   " has no right to the calling actor: ", Words(*why),
+                   "; a C++ client of 1.0.0-rc.1 shows no token for this, so build it again");
+  StrangerLog(self_.host).Warning("an observer is not called", {{"reason", error}});
+  return Disconnected(error);
 }
 
 // ---- The map

@@ -21,6 +21,7 @@
 #include "troupe/actors/worker/client_identity.h"
 #include "troupe/actors/worker/client_maps.h"
 #include "troupe/actors/worker/new_connections.h"
+#include "troupe/actors/worker/observer_rights.h"
 #include "troupe/actors/worker/other_clients.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/link.h"
@@ -71,11 +72,15 @@ class InboundLinks final : private Link::Receiver {
 
  private:
   class Reporter;
+  // One entry for each link that has claimed observers, by the id of their client. The last of a
+  // client's entries is that of the link by which its observers are called.
+  using Claims = std::multimap<Id128, ObserverRights>;
   struct Session {
     kj::Own<Link> link;
     ClientIdentity identity;  // Only set if the link is a client's.
     std::string address;      // For a client: its address, as CountedPart() returns it.
     LastMetadata last_metadata;
+    std::optional<Claims::iterator> claim;
     bool wants_map = false;
     size_t calls = 0;              // Unanswered calls.
     size_t* held_bytes = nullptr;  // In `held_of_`. Null unless a client has shown a certificate.
@@ -93,6 +98,7 @@ class InboundLinks final : private Link::Receiver {
   std::optional<RefusalReason> Judge(const Introduction& theirs, const std::string& address) const;
   void Open(kj::Own<Link> link, const std::string& address);
   void Close(std::map<uint64_t, Session>::iterator session);
+  void OnObserveFrame(uint64_t id, Session& session, Frame& frame);
   void OnCallFrame(uint64_t id, Session& session, Frame& frame);
   std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes,
                                        size_t held_bytes) const;
@@ -101,6 +107,7 @@ class InboundLinks final : private Link::Receiver {
   kj::Promise<Payload> StatusFor(uint64_t id);
   void CollectStatus();
   kj::Exception SchemaConflict(const CallHeader& call, const std::string& conflict) const;
+  std::optional<kj::Exception> WhyNotObserved(const CallHeader& call, const Id128& client);
   void SendMap(Session& session);
 
   WorkerSelf& self_;
@@ -126,6 +133,7 @@ class InboundLinks final : private Link::Receiver {
     uint64_t version = 0;
   } encoded_, redacted_;
   ObserverLinks observers_;
+  Claims claims_;
   SchemaLinks schemas_;
 };
 

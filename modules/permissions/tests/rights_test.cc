@@ -1,5 +1,6 @@
 // No right, no effect: a request that is refused leaves nothing behind, and shows nothing.
 #include "cluster_fixture.h"
+#include "puppet.h"
 #include "relay.h"
 #include "seeds.h"
 #include "simulated_web.h"
@@ -197,6 +198,95 @@ TEST_P(RightsTest, AnObserverIsCalledOnlyByRightAndGetsNoToken) {
   EXPECT_THAT(Try(observer, kRelayType, 0), HasSubstr("not allowed"));
   Try(observer, kRelayType, 0, ann_);
   EXPECT_EQ(spy.seen, std::vector<CallMetadata>(1));
+}
+
+// The puppets call the observer `screen_`, which counts their calls.
+class ObserverRightsTest : public RightsTest {
+ protected:
+  struct Screen final : Puppet::Actor {
+    Task<void> Act() override { co_return (void)++ calls; }
+    Task<uint64_t> Count() override { co_return 0; }
+    Task<void> Other() override { co_return; }
+    Task<void> Take(Puppet::Ref) override { co_return; }
+    Task<void> Read() const override { co_return (void)++ calls; }
+    void Save(PuppetState::Builder) const override {}
+    void Load(PuppetState::Reader) override {}
+    mutable int calls = 0;
+  };
+
+  void BeginWithPuppets() {
+    strings_.method = [this](ActorContext& context) { context.Tell(RefIn(context)).Act(); };
+    strings_.other = [this](ActorContext& context) { return RefIn(context).Act(); };
+    strings_.read = [this](ActorContext& context) { return RefIn(context).Read(); };
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); });
+    Begin("", {"a", "b", "c"});
+    Allow("'Puppet/hall', 'Puppet/bar'");
+  }
+  // Bob, as whom the test calls the puppets, keeps his rights.
+  void Allow(const std::string& to_ann) {
+    const std::string ann = absl::StrCat("[[principal]]\nname = 'ann'\ntoken = '", kAnnsToken,
+                                         "'\nallow = [", to_ann, "]\n");
+    static_cast<const Authorization*>(AuthorizerOf(registry_))
+        ->Replace(Permissions::Parse(
+            absl::StrCat(to_ann.empty() ? "" : ann, "[[principal]]\nname = 'bob'\ntoken = '",
+                         kBobsToken, "'\nallow = ['Puppet']"),
+            "file"));
+  }
+  Puppet::Ref RefIn(ActorContext& context) {
+    return Puppet::Ref(AnyRef(ModuleContext::Of(context).Origin(), screen_.ref().id(), {}));
+  }
+  // Lets the puppet tell, call and read the observer. Returns how many of these have arrived.
+  int CallsFrom(const std::string& key) {
+    const int before = screen_->calls;
+    const auto puppet = client_->Get<Puppet>(key).WithMetadata(kAuthorization, kBobsToken);
+    cluster_->Await(puppet.Act());
+    error_ = ErrorOf(puppet.Other().AsPromise());
+    ErrorOf(puppet.Read().AsPromise());
+    cluster_->Run(absl::Seconds(1));
+    return screen_->calls - before;
+  }
+  void ExpectCallsToFollowTheRights() {
+    cluster_->Run(absl::Seconds(1));
+    EXPECT_EQ(CallsFrom("hall"), 3) << error_;
+    cluster_->Kill("a");
+    ASSERT_TRUE(cluster_->AwaitStable());
+    cluster_->Restart("a");  // The new link has seen none of the client's calls.
+    ASSERT_TRUE(cluster_->AwaitStable());
+    cluster_->Kill("b");
+    cluster_->Run(absl::Seconds(5));
+    EXPECT_EQ(CallsFrom("hall") + CallsFrom("bar"), 6) << error_;
+
+    Allow("'Puppet/bar'");
+    EXPECT_EQ(CallsFrom("hall"), 0);
+    EXPECT_THAT(error_, HasSubstr("has no right to the calling actor"));
+    EXPECT_EQ(CallsFrom("bar"), 3) << error_;
+    Allow("");
+    EXPECT_EQ(CallsFrom("bar"), 0);
+    Allow("'Puppet.take'");
+    EXPECT_EQ(CallsFrom("hall"), 3) << error_;
+  }
+  void TearDown() override { screen_ = {}; }
+
+  static constexpr char kBobsToken[] = "the-token-of-bob-0123";
+  PuppetStrings strings_;
+  Observer<Screen> screen_;
+  std::string error_;
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, ObserverRightsTest, ::testing::ValuesIn(SeedsOr(1, 2)));
+
+TEST_P(ObserverRightsTest, AnObserverIsCalledWhileTheTokenThatHandedItOutHasARight) {
+  BeginWithPuppets();
+  screen_ = client_->Observe<Screen>();
+  cluster_->Await(
+      client_->Get<Puppet>("hall").WithMetadata(kAuthorization, kAnnsToken).Take(screen_.ref()));
+  ExpectCallsToFollowTheRights();
+}
+
+TEST_P(ObserverRightsTest, AnObserverIsCalledWhileTheTokenOfItsClientHasARight) {
+  BeginWithPuppets();
+  Client ann(host(), {.nodes = {Address()}, .metadata = ann_});
+  screen_ = ann.Observe<Screen>();
+  ExpectCallsToFollowTheRights();
 }
 
 TEST_P(RightsTest, TheNoteOfACrashShowsItsKeyOnlyToNodes) {
