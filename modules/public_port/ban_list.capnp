@@ -2,7 +2,7 @@
 # operators by `troupe call BanList/all ...`. README.md has the rules.
 #
 # The cluster has one such actor, with the key "all". Each worker that serves a public port keeps a
-# copy of its bans: it reads them once with `list`, and from then on reads the `changes`.
+# copy: it reads the list once with `list` and `removals`, and from then on reads the `changes`.
 
 @0xf2b85c07d91e4a63;
 
@@ -28,6 +28,10 @@ interface BanList {
   # `revoked`, it returns the revoked tokens instead, and `after` is a user's name, a line break and
   # a token's id. A node of 1.0.0-rc.1 ignores `revoked`, so the worker reads the bans twice.
 
+  removals @8 (from :UInt64 $Troupe.bigint) -> (removals :List(BanRemoval), more :Bool)
+      $Troupe.readOnly;
+  # Returns the removals whose names are at least `from`, in the order of their names.
+
   changes @6 (after :BanMark) -> (known :Bool, changes :List(BanChange), more :Bool) $Troupe.readOnly;
   # `known` is false if the list does not have that change. The worker must then read all bans again.
 }
@@ -44,6 +48,12 @@ struct BannedUser {
   tokenId @2 :Text;  # Empty for a ban.
 }
 
+struct BanRemoval {
+  # The last ban of a user, or the last kick of a user from one place (bans/removals.h).
+  name @0 :UInt64 $Troupe.bigint;
+  nonce @1 :UInt64 $Troupe.bigint;  # That of the change.
+}
+
 struct BanMark {
   # Names one change. Both fields are 0 before the first.
   number @0 :UInt64;
@@ -58,6 +68,7 @@ struct BanChange {
   until @3 :Troupe.Time;             # For `ban` and `revoke`.
   places @4 :List(Troupe.ActorRef);  # For `kick`.
   tokenId @5 :Text;                  # For `revoke`.
+  forgetsRemovals @6 :Bool;          # The list was full, and has dropped all earlier removals.
 
   enum Kind {
     ban @0;

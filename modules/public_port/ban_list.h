@@ -39,18 +39,21 @@ class BanList final : public Actor<schema::BanList, schema::BanListState> {
   kj::Promise<void> disconnect(DisconnectContext call) override;
   kj::Promise<void> bannedUntil(BannedUntilContext call) override;
   kj::Promise<void> list(ListContext call) override;
+  kj::Promise<void> removals(RemovalsContext call) override;
   kj::Promise<void> changes(ChangesContext call) override;
   void Save(schema::BanListState::Builder) const override {}
   void Load(schema::BanListState::Reader) override {}
 
   void Announce(schema::BanChange::Kind kind, const std::string& user,
                 kj::FunctionParam<void(schema::BanChange::Builder)> add_details);
+  void NoteRemovals(schema::BanChange::Builder change);
   void WriteNewest(schema::BanMark::Builder out) const;
   bool Knows(schema::BanMark::Reader mark) const;
 
   Entries bans_{{*this, "until"}, {*this, "ending"}};                   // By user.
   Entries revoked_{{*this, "revokedUntil"}, {*this, "revokedEnding"}};  // By BanEntryName().
   StateMap<uint64_t, schema::BanChange> changes_{*this, "changes"};     // The newest, by number.
+  StateMap<uint64_t, uint64_t> removals_{*this, "removals"};  // Nonces by name (bans/removals.h).
 };
 
 }  // namespace troupe

@@ -11,13 +11,14 @@
 #include "troupe/patterns/topic.h"
 #include "troupe/public_port/bans.h"
 #include "troupe/public_port/bans/entry_name.h"
+#include "troupe/public_port/bans/removals.h"
 #include "troupe/public_port/users.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
 
-// A worker that is further behind reads all bans again, and misses the kicks in between.
+// A worker that is further behind reads the whole list again.
 constexpr uint64_t kBanChangesKept = 4096;
 // With the longest names and keys, these two keep an answer near 2 MiB.
 constexpr size_t kBansPerPage = 4096;
@@ -158,6 +159,22 @@ kj::Promise<void> BanList::list(ListContext call) {
   return kj::READY_NOW;
 }
 
+kj::Promise<void> BanList::removals(RemovalsContext call) {
+  auto out = call.getResults();
+  std::vector<std::pair<uint64_t, uint64_t>> page;
+  for (const auto& [name, nonce] : removals_.From(call.getParams().getFrom())) {
+    out.setMore(page.size() == kBansPerPage);
+    if (out.getMore()) break;
+    page.emplace_back(name, nonce);
+  }
+  auto list = out.initRemovals(static_cast<unsigned>(page.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setName(page[i].first);
+    list[i].setNonce(page[i].second);
+  }
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> BanList::changes(ChangesContext call) {
   const schema::BanMark::Reader after = call.getParams().getAfter();
   auto out = call.getResults();
@@ -191,11 +208,25 @@ void BanList::Announce(schema::BanChange::Kind kind, const std::string& user,
   const uint64_t number = mark.getNumber() + 1;
   mark.setNumber(number);
   mark.setNonce(context().Random());
+  NoteRemovals(change);
   changes_.Put(number, change);
   if (number > kBanChangesKept) changes_.Erase(number - kBanChangesKept);
   BanNewsTopic(context()).TellChanged();
   bans_.DropEnded(context().Now());
   revoked_.DropEnded(context().Now());
+}
+
+// A kick must never fail for lack of room, and no removal may be forgotten while a place from
+// before it is valid. So a full list makes the places of all readers void.
+void BanList::NoteRemovals(schema::BanChange::Builder change) {
+  const std::vector<uint64_t> names = RemovalsIn(change);
+  const uint64_t nonce = change.getMark().getNonce();
+  if (removals_.size() + names.size() > kRemovalsMax) {
+    change.setForgetsRemovals(true);
+    removals_.Clear();
+    removals_.Put(kRemovalOfAll, nonce);
+  }
+  for (const uint64_t name : names) removals_.Put(name, nonce);
 }
 
 void BanList::WriteNewest(schema::BanMark::Builder out) const {

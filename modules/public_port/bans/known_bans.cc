@@ -10,6 +10,7 @@
 #include "troupe/public_port/ban_list.h"
 #include "troupe/public_port/bans.h"
 #include "troupe/public_port/bans/entry_name.h"
+#include "troupe/public_port/bans/removals.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/kj_time.h"
@@ -31,15 +32,13 @@ schema::BanList::Client BanListAt(const kj::Own<CallOrigin>& origin) {
                                 {.deadline = kReadBansLimit, .metadata = MetadataOfUser("")});
 }
 
-// A waiter keeps this hash in place of a key, which may be long.
-uint64_t HashOfPlace(Verb verb, const ActorId& place) {
-  return ActorKeyHash(place) + (verb == Verb::kRead);
+uint64_t NonceIn(const absl::flat_hash_map<uint64_t, uint64_t>& removals, uint64_t name) {
+  const auto found = removals.find(name);
+  return found == removals.end() ? 0 : found->second;
 }
 
-// A program names a topic by its actor, and a user by its language and name.
-uint64_t HashOfPlace(const ActorId& actor) {
-  if (actor.type != capnp::typeId<schema::Topic>()) return HashOfPlace(Verb::kJoin, actor);
-  return HashOfPlace(Verb::kRead, {LanguageInKey(actor.key), std::string(NameInKey(actor.key))});
+Refusal KickRefusal(const std::string& user) {
+  return {PublicReason::kKicked, absl::StrCat("not allowed: user ", user, " was kicked out")};
 }
 
 Refusal BanRefusal(const std::string& user, absl::Time until) {
@@ -60,8 +59,8 @@ bool HasBanList(const ClusterState& map) {
   return type != nullptr && !type->retired;
 }
 
-// Is listed in `waiters_` as long as its promise exists. Without a place, it stands for a whole
-// socket or stream.
+// Is listed in `waiters_` as long as its promise exists. Its place is a RemovalByKick(). Without
+// one, it stands for a whole socket or stream.
 class KnownBans::Waiter {
  public:
   Waiter(kj::PromiseFulfiller<Refusal>& of_promise, KnownBans& all, const std::string& user,
@@ -123,7 +122,14 @@ kj::Promise<Refusal> KnownBans::WhenDisconnected(const User& user) {
 kj::Promise<Refusal> KnownBans::WhenKicked(const std::string& user, Verb verb,
                                            const ActorId& place) {
   if (user.empty()) return kj::NEVER_DONE;
-  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user, HashOfPlace(verb, place));
+  return kj::newAdaptedPromise<Refusal, Waiter>(*this, user, RemovalByKick(user, verb, place));
+}
+
+// The nonces are random, so their sum changes with each of them.
+uint64_t KnownBans::StampOfRemovals(const std::string& user, const ActorId& topic) const {
+  if (removals_.empty() || user.empty()) return 0;
+  return NonceIn(removals_, kRemovalOfAll) + NonceIn(removals_, RemovalByBan(user)) +
+         NonceIn(removals_, RemovalByKick(user, Verb::kRead, topic));
 }
 
 // A promise goes on only in a later turn of the event loop, so `waiters_` does not change here.
@@ -144,6 +150,7 @@ Task<void> KnownBans::Follow() {
     bool succeeded = map != nullptr;
     if (map != nullptr && !HasBanList(*map)) {
       until_.clear();
+      removals_.clear();
       mark_.reset();
       listening_.reset();
       SetLoaded();
@@ -204,9 +211,37 @@ Task<void> KnownBans::ReadAll() {
       more = page.getMore();
     }
   }
+  auto reading = ReadRemovals();
+  Removals removals = co_await reading;
   until_ = std::move(until);
+  const Removals before = std::exchange(removals_, std::move(removals));
   mark_ = mark;
-  for (const auto& [user, waiter] : waiters_) EndIfListed(user, *waiter);
+  for (const auto& [user, waiter] : waiters_) {
+    EndIfListed(user, *waiter);
+    const uint64_t kick = waiter->place ? NonceIn(removals_, *waiter->place) : 0;
+    if (kick != 0 && kick != NonceIn(before, *waiter->place))
+      waiter->fulfiller.fulfill(KickRefusal(user));
+  }
+}
+
+Task<KnownBans::Removals> KnownBans::ReadRemovals() {
+  Removals removals;
+  uint64_t from = 0;
+  for (bool more = true; more;) {
+    auto request = BanListAt(origin_).removalsRequest();
+    request.setFrom(from);
+    kj::Promise<capnp::Response<schema::BanList::RemovalsResults>> asked = request.send();
+    auto page = co_await Settled(asked);
+    // A node of 1.0.0-rc.1 keeps none, and must not close the port.
+    if (!page.ok() && page.error().getType() == kj::Exception::Type::UNIMPLEMENTED) break;
+    if (!page.ok()) co_await Fail(kj::mv(page.error()));
+    for (const auto removal : page.value().getRemovals()) {
+      removals[removal.getName()] = removal.getNonce();
+      from = removal.getName() + 1;
+    }
+    more = page.value().getMore();
+  }
+  co_return removals;
 }
 
 Task<void> KnownBans::ReadChanges() {
@@ -227,6 +262,9 @@ Task<void> KnownBans::ReadChanges() {
 void KnownBans::Apply(schema::BanChange::Reader change) {
   const std::string user = plain::Bytes::Read(change.getUser());
   mark_ = {change.getMark().getNumber(), change.getMark().getNonce()};
+  if (change.getForgetsRemovals()) removals_ = {{kRemovalOfAll, mark_->nonce}};
+  const std::vector<uint64_t> removals = RemovalsIn(change);
+  for (const uint64_t name : removals) removals_[name] = mark_->nonce;
   switch (change.getKind()) {
     case schema::BanChange::Kind::BAN:
     case schema::BanChange::Kind::REVOKE:
@@ -239,10 +277,7 @@ void KnownBans::Apply(schema::BanChange::Reader change) {
       until_.erase(user);
       break;
     case schema::BanChange::Kind::KICK:
-      for (const auto place : change.getPlaces()) {
-        End(user, HashOfPlace(ReadActor(place)),
-            {PublicReason::kKicked, absl::StrCat("not allowed: user ", user, " was kicked out")});
-      }
+      for (const uint64_t place : removals) End(user, place, KickRefusal(user));
       break;
     case schema::BanChange::Kind::DISCONNECT:
       hooks_.on_disconnect(user);

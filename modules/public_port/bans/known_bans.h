@@ -48,10 +48,14 @@ class KnownBans {
   kj::Promise<Refusal> WhenDisconnected(const User& user);
   // Resolves when the user is kicked from this topic (kRead) or actor (kJoin).
   kj::Promise<Refusal> WhenKicked(const std::string& user, Verb verb, const ActorId& place);
+  // Returns a number that changes whenever the user is banned, or kicked from this topic. It is 0
+  // for a user who never was.
+  uint64_t StampOfRemovals(const std::string& user, const ActorId& topic) const;
 
  private:
   class Waiter;
-  struct Mark {  // As BanMark in the schema.
+  using Removals = absl::flat_hash_map<uint64_t, uint64_t>;  // Nonces by name (removals.h).
+  struct Mark {                                              // As BanMark in the schema.
     uint64_t number = 0, nonce = 0;
   };
 
@@ -60,6 +64,7 @@ class KnownBans {
   Task<void> Follow();
   Task<void> Listen();
   Task<void> ReadAll();
+  Task<Removals> ReadRemovals();
   Task<void> ReadChanges();
   void Apply(schema::BanChange::Reader change);
   void SetLoaded();
@@ -69,8 +74,9 @@ class KnownBans {
   kj::Own<CallOrigin> origin_;
   const Hooks hooks_;
   absl::flat_hash_map<std::string, absl::Time> until_;  // By BanEntryName().
-  std::optional<Mark>
-      mark_;  // The last change that `until_` has. Not set if it must be read again.
+  Removals removals_;
+  // The last change that these two have. Not set if they must be read again.
+  std::optional<Mark> mark_;
   std::multimap<std::string, Waiter*> waiters_;  // By user.
   bool loaded_ = false;
   kj::PromiseFulfillerPair<void> load_ = kj::newPromiseAndFulfiller<void>();

@@ -168,6 +168,7 @@ Task<HttpReply> UserRequest::Stream() {
   if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   // StreamTopic() refuses a malformed place.
   ReaderStart start(worker_.calls.map(), user_, wish_,
+                    worker_.bans.StampOfRemovals(user_->name, {wish_.type, wish_.key}),
                     ReaderPlace::Parse(request_.last_event_id).value_or(ReaderPlace()));
   auto asked = start.AskRules(worker_.users);
   auto answer = co_await Settled(asked);

@@ -49,8 +49,10 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   entry.kicked = worker_.bans.WhenKicked(self_.user->name, verb, {wish.type, wish.key})
                      .then([this, &entry](Refusal&& why) { Refuse(entry, self_.Logged(why)); })
                      .eagerlyEvaluate(nullptr);
-  if (verb == Verb::kRead)
-    entry.start.emplace(worker_.calls.map(), self_.user, wish, message.after);
+  if (verb == Verb::kRead) {
+    const uint64_t removals = worker_.bans.StampOfRemovals(self_.user->name, {wish.type, wish.key});
+    entry.start.emplace(worker_.calls.map(), self_.user, wish, removals, message.after);
+  }
   if (entry.start && entry.start->is_denied()) {
     kj::Promise<void> may_read = judged ? kj::mv(*judged) : kj::Promise<void>(kj::READY_NOW);
     judged = may_read.then([this, &entry] { return entry.start->AskRules(worker_.users); });

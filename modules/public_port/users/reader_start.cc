@@ -10,9 +10,12 @@
 namespace troupe {
 namespace {
 
-Id128 KeyOfPlaces(const SharedMap& map, const KnownUser& user, const Wish& topic) {
+Id128 KeyOfPlaces(const SharedMap& map, const KnownUser& user, const Wish& topic,
+                  uint64_t removals) {
   KJ_REQUIRE(map != nullptr, "a port takes requests only when its node has a cluster map");
-  return HashedId(absl::StrCat("places ", map->cluster.ToString(), " ", topic.type, " ",
+  // Without removals, the key is that of 1.0.0-rc.1, whose places clients may still have.
+  const std::string since = removals == 0 ? "" : absl::StrCat("since ", removals, " ");
+  return HashedId(absl::StrCat("places ", since, map->cluster.ToString(), " ", topic.type, " ",
                                user.name.size(), ":", user.name, topic.key));
 }
 
@@ -47,10 +50,11 @@ class SigningCursor final : public TopicCursor {
 
 }  // namespace
 
-ReaderStart::ReaderStart(const SharedMap& map, SharedUser user, Wish read, const ReaderPlace& asked)
+ReaderStart::ReaderStart(const SharedMap& map, SharedUser user, Wish read, uint64_t removals,
+                         const ReaderPlace& asked)
     : user_(std::move(user)),
       history_{Verb::kHistory, read.type, std::move(read.key)},
-      key_(KeyOfPlaces(map, *user_, history_)),
+      key_(KeyOfPlaces(map, *user_, history_, removals)),
       asked_(asked.place),
       is_denied_(asked_.next != 0 && asked.signature != SignatureOfPlace(key_, asked_)) {}
 

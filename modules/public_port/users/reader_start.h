@@ -6,6 +6,9 @@
 // place, so nothing is stored about readers. Other places need the rule `history`. Without it, the
 // reader begins at the end of the topic, and is told of a gap.
 //
+// A member who was removed and admitted again must not read what was said in between. So each ban
+// and kick of the user changes the key of the signatures.
+//
 // For one event loop only.
 #pragma once
 
@@ -19,8 +22,10 @@ namespace troupe {
 class ReaderStart {
  public:
   // The key of the signatures comes from the cluster's id in `map`, which all nodes know and the
-  // public does not. `asked` is empty for a reader that begins now.
-  ReaderStart(const SharedMap& map, SharedUser user, Wish read, const ReaderPlace& asked);
+  // public does not, and from `removals`, which is KnownBans::StampOfRemovals(). `asked` is empty
+  // for a reader that begins now.
+  ReaderStart(const SharedMap& map, SharedUser user, Wish read, uint64_t removals,
+              const ReaderPlace& asked);
 
   // Returns true while the place that was asked for is not allowed.
   bool is_denied() const { return is_denied_; }

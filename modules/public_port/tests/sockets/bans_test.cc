@@ -83,6 +83,21 @@ class BansTest : public SocketFixture {
   void Say(const char* room, const char* text) {
     cluster_->Await(client_->Get<Stall>("x").Say(room, text));
   }
+  std::string PlaceOf(const std::string& user, const std::string& node = "a") {
+    return PlaceIn(Login(user, node).Ask(Subscribe(1)));
+  }
+  // Expects that a socket and a stream get all that was said after `place`, or only a gap.
+  void ExpectToResume(const std::string& user, const std::string& place, const std::string& heard) {
+    for (const char* node : {"a", "b", "c"}) {
+      SocketPeer peer = Login(user, node);
+      EXPECT_THAT(peer.Ask(Subscribe(1, place)), HasSubstr("subscribed"));
+      EXPECT_THAT(peer.Hear(), HasSubstr(heard)) << user << " at " << node;
+      EXPECT_EQ(peer.Hear(absl::Seconds(1)), "silence") << user << " at " << node;
+      PublicPeer events = Connect(node);
+      events.Send(Get("/topics/Crier/hall?last_event_id=" + place, As(Token(user))));
+      EXPECT_THAT(events.ReadUntil(heard), HasSubstr(heard)) << user << " at " << node;
+    }
+  }
 
   Client* client_ = nullptr;
 };
@@ -261,6 +276,75 @@ TEST_P(BansTest, AKickEndsOneRoomAndLeavesTheRest) {
   EXPECT_THAT(eve.Ask(Subscribe(5)), HasSubstr("'status':403"));
   cluster_->Await(Room().Admit("eve"));
   Enter(eve, "hall", 6);
+}
+
+TEST_P(BansTest, AMemberWhoIsAdmittedAgainReadsNothingFromInBetween) {
+  StartWithBans();
+  const std::string of_ann = PlaceOf("ann"), of_eve = PlaceOf("eve");
+  cluster_->Await(Room("bar").Expel("ann"));
+  cluster_->Await(Room().Expel("eve"));
+  Say("hall", "secret");
+  cluster_->Await(Room().Admit("eve"));
+  cluster_->Kill("c");  // It then reads the whole list, and not its changes.
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Restart("c");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  ExpectToResume("eve", of_eve, "missed");
+  ExpectToResume("ann", of_ann, "secret");
+
+  const std::string readmitted = PlaceOf("eve", "c");
+  Say("hall", "welcome");
+  ExpectToResume("eve", readmitted, "welcome");
+  cluster_->Await(bans().Ban("eve", absl::Seconds(1)));
+  cluster_->Run(absl::Seconds(2));
+  ExpectToResume("eve", readmitted, "missed");
+}
+
+TEST_P(BansTest, AListThatForgetsItsKicksLetsNoOldPlaceCount) {
+  StartWithBans();
+  const std::string of_eve = PlaceOf("eve");
+  cluster_->Await(Room().Expel("eve"));
+  Say("hall", "secret");
+  cluster_->Await(Room().Admit("eve"));
+  std::vector<ActorId> rooms;
+  while (rooms.size() < kKickPlacesMax)
+    rooms.push_back(Room(std::to_string(rooms.size()).c_str()).id());
+  for (int batch = 0; batch < 66; ++batch) {  // Over 100,000 removals, and then more than a page.
+    std::vector<Task<void>> calls;
+    for (int i = 0; i < 100; ++i) calls.push_back(bans().Kick(absl::StrCat(batch, "-", i), rooms));
+    for (Task<void>& call : calls) cluster_->Await(std::move(call));
+  }
+  cluster_->Kill("c");
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Restart("c");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  ExpectToResume("eve", of_eve, "missed");
+  const std::string later = PlaceOf("eve");
+  Say("hall", "welcome");
+  ExpectToResume("eve", later, "welcome");
+}
+
+TEST_P(BansTest, ANodeThatIsFarBehindMissesNoKick) {
+  StartWithBans();
+  cluster_->Await(bans().Kick("ann", {Room().id()}));  // An old kick ends nothing.
+  cluster_->Run(kAtOnce);
+  SocketPeer ann = Login("ann", "c");
+  Enter(ann);
+  PublicPeer events = Stream("eve", "c");
+  cluster_->Partition({{"a", "b", "admin"}, {"c"}});
+  cluster_->Run(absl::Seconds(3));
+  cluster_->Await(Room().Expel("eve"));
+  cluster_->Await(Room().Admit("eve"));  // So only the kick can end her stream.
+  for (int batch = 0; batch < 42; ++batch) {
+    std::vector<Task<void>> calls;
+    for (int i = 0; i < 100; ++i) calls.push_back(bans().Disconnect("bot"));
+    for (Task<void>& call : calls) cluster_->Await(std::move(call));
+  }
+  cluster_->Heal();
+  ASSERT_TRUE(cluster_->AwaitStable());
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(events.ReadUntil("kicked out"), HasSubstr("eve was kicked out"));
+  EXPECT_THAT(ann.Hear(absl::Seconds(1)), Not(HasSubstr("kicked")));
 }
 
 TEST_P(BansTest, ADisconnectedUserComesBackOnlyIfItsSessionIsStillGood) {
