@@ -22,6 +22,10 @@ interface BanList {
   revoke @7 (user :Text, tokenId :Text, duration :Troupe.Duration) -> ();
   # Refuses the user's tokens whose claim `jti` is `tokenId`. `duration` must outlast them.
 
+  lapse @9 (user :Text, removal :UInt64 $Troupe.bigint) -> ();
+  # A worker reports that the rules no longer let this user read a topic. The list makes a removal
+  # of that name, and ends nothing.
+
   list @5 (after :Text, revoked :Bool) -> (bans :List(BannedUser), more :Bool, newest :BanMark)
       $Troupe.readOnly;
   # Returns the bans whose users' names follow `after`, and the last change that they include. With
@@ -49,7 +53,7 @@ struct BannedUser {
 }
 
 struct BanRemoval {
-  # The last ban of a user, or the last kick of a user from one place (bans/removals.h).
+  # A user's last ban, or last kick or lapse at one place (bans/removals.h).
   name @0 :UInt64 $Troupe.bigint;
   nonce @1 :UInt64 $Troupe.bigint;  # That of the change.
 }
@@ -69,6 +73,7 @@ struct BanChange {
   places @4 :List(Troupe.ActorRef);  # For `kick`.
   tokenId @5 :Text;                  # For `revoke`.
   forgetsRemovals @6 :Bool;          # The list was full, and has dropped all earlier removals.
+  removal @7 :UInt64 $Troupe.bigint; # For `lapse`.
 
   enum Kind {
     ban @0;
@@ -76,6 +81,7 @@ struct BanChange {
     kick @2;
     disconnect @3;
     revoke @4;
+    lapse @5;
   }
 }
 

@@ -37,6 +37,7 @@ class BanList final : public Actor<schema::BanList, schema::BanListState> {
   kj::Promise<void> revoke(RevokeContext call) override;
   kj::Promise<void> kick(KickContext call) override;
   kj::Promise<void> disconnect(DisconnectContext call) override;
+  kj::Promise<void> lapse(LapseContext call) override;
   kj::Promise<void> bannedUntil(BannedUntilContext call) override;
   kj::Promise<void> list(ListContext call) override;
   kj::Promise<void> removals(RemovalsContext call) override;

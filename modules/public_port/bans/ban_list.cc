@@ -124,6 +124,13 @@ kj::Promise<void> BanList::disconnect(DisconnectContext call) {
   return kj::READY_NOW;
 }
 
+kj::Promise<void> BanList::lapse(LapseContext call) {
+  const uint64_t removal = call.getParams().getRemoval();
+  Announce(schema::BanChange::Kind::LAPSE, plain::Bytes::Read(call.getParams().getUser()),
+           [removal](schema::BanChange::Builder change) { change.setRemoval(removal); });
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> BanList::bannedUntil(BannedUntilContext call) {
   const auto until_ms = bans_.until.Get(plain::Bytes::Read(call.getParams().getUser()));
   auto out = call.getResults().initUntil();

@@ -25,6 +25,7 @@ constexpr absl::Duration kLookAtBansEvery = absl::Seconds(2);
 constexpr absl::Duration kLookAtBansAgain = absl::Milliseconds(100);  // Until a look succeeds.
 constexpr absl::Duration kReadBansLimit = absl::Seconds(5);           // Outlasts a failover.
 constexpr absl::Duration kForgetEndedBansEvery = absl::Minutes(10);
+constexpr size_t kLapsesWaitingMax = 1 << 16;  // New rules may end all subscriptions at once.
 
 // The metadata marks a call as the public port's, which the cluster's permissions do not judge.
 schema::BanList::Client BanListAt(const kj::Own<CallOrigin>& origin) {
@@ -129,7 +130,38 @@ kj::Promise<Refusal> KnownBans::WhenKicked(const std::string& user, Verb verb,
 uint64_t KnownBans::StampOfRemovals(const std::string& user, const ActorId& topic) const {
   if (removals_.empty() || user.empty()) return 0;
   return NonceIn(removals_, kRemovalOfAll) + NonceIn(removals_, RemovalByBan(user)) +
-         NonceIn(removals_, RemovalByKick(user, Verb::kRead, topic));
+         NonceIn(removals_, RemovalByKick(user, Verb::kRead, topic)) +
+         NonceIn(removals_, RemovalByLapse(user, topic));
+}
+
+void KnownBans::NoteRefusal(const std::string& user, const ActorId& topic,
+                            const kj::Exception& refusal) {
+  if (ErrorCodeOf(refusal) != ErrorCode::kNotAllowed || user.empty() || !listening_ ||
+      lapses_.size() >= kLapsesWaitingMax)
+    return;
+  const bool is_reporting = !lapses_.empty();
+  lapses_.emplace(RemovalByLapse(user, topic), user);
+  if (!is_reporting) reporting_.emplace(ReportLapses());
+}
+
+// Reports one at a time, so that many lapses delay no ban.
+Task<void> KnownBans::ReportLapses() {
+  while (!lapses_.empty()) {
+    const auto lapse = lapses_.begin();
+    auto request = BanListAt(origin_).lapseRequest();
+    request.setUser({lapse->second.c_str(), lapse->second.size()});
+    request.setRemoval(lapse->first);
+    kj::Promise<void> sent = request.send().ignoreResult();
+    const auto reported = co_await Settled(sent);
+    // A node of 1.0.0-rc.1 lacks the method. Other errors may pass, as long as there is a list.
+    if (reported.ok() || reported.error().getType() == kj::Exception::Type::UNIMPLEMENTED ||
+        !listening_) {
+      lapses_.erase(lapse);
+      continue;
+    }
+    auto pause = host_.timer().afterDelay(ToKj(kLookAtBansEvery));
+    co_await pause;
+  }
 }
 
 // A promise goes on only in a later turn of the event loop, so `waiters_` does not change here.
@@ -278,6 +310,8 @@ void KnownBans::Apply(schema::BanChange::Reader change) {
       break;
     case schema::BanChange::Kind::KICK:
       for (const uint64_t place : removals) End(user, place, KickRefusal(user));
+      break;
+    case schema::BanChange::Kind::LAPSE:
       break;
     case schema::BanChange::Kind::DISCONNECT:
       hooks_.on_disconnect(user);

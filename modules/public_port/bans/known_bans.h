@@ -48,9 +48,12 @@ class KnownBans {
   kj::Promise<Refusal> WhenDisconnected(const User& user);
   // Resolves when the user is kicked from this topic (kRead) or actor (kJoin).
   kj::Promise<Refusal> WhenKicked(const std::string& user, Verb verb, const ActorId& place);
-  // Returns a number that changes whenever the user is banned, or kicked from this topic. It is 0
-  // for a user who never was.
+  // Returns a number that changes with each removal of the user from this topic (removals.h). It is
+  // 0 if there has been none.
   uint64_t StampOfRemovals(const std::string& user, const ActorId& topic) const;
+  // Takes the rules' refusal to a user who has a valid place in this topic. If that refusal is
+  // final, tells the list of the lapse.
+  void NoteRefusal(const std::string& user, const ActorId& topic, const kj::Exception& refusal);
 
  private:
   class Waiter;
@@ -66,6 +69,7 @@ class KnownBans {
   Task<void> ReadAll();
   Task<Removals> ReadRemovals();
   Task<void> ReadChanges();
+  Task<void> ReportLapses();
   void Apply(schema::BanChange::Reader change);
   void SetLoaded();
   void End(const std::string& user, std::optional<uint64_t> place, const Refusal& why);
@@ -82,6 +86,8 @@ class KnownBans {
   kj::PromiseFulfillerPair<void> load_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> loading_ = load_.promise.fork();
   kj::Own<kj::PromiseFulfiller<void>> wake_;  // Ends the pause after the present look at the list.
+  std::map<uint64_t, std::string> lapses_;    // The users of those that wait, by RemovalByLapse().
+  std::optional<Task<void>> reporting_;       // Runs while `lapses_` has any.
   std::optional<Task<void>> listening_;
   Task<void> following_;
 };

@@ -16,9 +16,14 @@ uint64_t RemovalByKick(const std::string& user, Verb verb, const ActorId& place)
       .lo;
 }
 
+uint64_t RemovalByLapse(const std::string& user, const ActorId& topic) {
+  return RemovalByKick(user, Verb::kRead, topic) + 1;
+}
+
 std::vector<uint64_t> RemovalsIn(schema::BanChange::Reader change) {
   const std::string user = plain::Bytes::Read(change.getUser());
   if (change.getKind() == schema::BanChange::Kind::BAN) return {RemovalByBan(user)};
+  if (change.getKind() == schema::BanChange::Kind::LAPSE) return {change.getRemoval()};
   std::vector<uint64_t> names;
   for (const auto place : change.getPlaces()) {
     // A program names a topic by its actor, and a user by its language and name.

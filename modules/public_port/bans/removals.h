@@ -1,4 +1,5 @@
-// Removals: how the BanList and its copies remember that a user was banned, or kicked from a place.
+// Removals: how the BanList and its copies remember that a user was banned, was kicked from a
+// place, or was refused a topic that it had been reading, which is a *lapse*.
 //
 // A *removal* has a name, which is a hash, and the nonce of its change. The signatures of a
 // reader's places depend on these nonces, so a removal makes all earlier places void
@@ -26,6 +27,7 @@ inline constexpr uint64_t kRemovalOfAll = 0;
 uint64_t RemovalByBan(const std::string& user);
 // `place` is a topic's language and name (kRead), or an actor (kJoin).
 uint64_t RemovalByKick(const std::string& user, Verb verb, const ActorId& place);
+uint64_t RemovalByLapse(const std::string& user, const ActorId& topic);
 // Returns the names of the removals that this change makes.
 std::vector<uint64_t> RemovalsIn(schema::BanChange::Reader change);
 

@@ -163,13 +163,17 @@ Task<HttpReply> UserRequest::Stream() {
   // Before the rules are judged, so that no kick is missed while an actor is asked.
   auto thrown_out = worker_.bans.WhenKicked(user_->name, wish_.verb, {wish_.type, wish_.key})
                         .exclusiveJoin(worker_.bans.WhenDisconnected(*user_));
-  auto checked = worker_.users.Check(user_, wish_);
-  auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
+  const ActorId read{wish_.type, wish_.key};
   // StreamTopic() refuses a malformed place.
   ReaderStart start(worker_.calls.map(), user_, wish_,
-                    worker_.bans.StampOfRemovals(user_->name, {wish_.type, wish_.key}),
+                    worker_.bans.StampOfRemovals(user_->name, read),
                     ReaderPlace::Parse(request_.last_event_id).value_or(ReaderPlace()));
+  auto checked = worker_.users.Check(user_, wish_);
+  auto verdict = co_await Settled(checked);
+  if (!verdict.ok()) {
+    if (start.resumes()) worker_.bans.NoteRefusal(user_->name, read, verdict.error());
+    co_return worker_.refusals.OfRules(verdict.error(), client());
+  }
   auto asked = start.AskRules(worker_.users);
   auto answer = co_await Settled(asked);
   if (!answer.ok()) co_return worker_.refusals.OfRules(answer.error(), client());
@@ -186,15 +190,16 @@ Task<HttpReply> UserRequest::Stream() {
                             .then([&refusals = worker_.refusals, user = user_](Refusal&& why) {
                               return LastEvent(refusals.Refuse(why, {user->name, user->address}));
                             });
-  auto end = worker_.users.WhileAllowed(user_, wish_)
-                 .exclusiveJoin(draining_.addBranch())
-                 .then([] { return std::string(); },
-                       [&refusals = worker_.refusals, user = user_,
-                        address = address_](kj::Exception&& e) {
-                         return LastEvent(refusals.OfRules(e, {user->name, address}));
-                       })
-                 .exclusiveJoin(kj::mv(end_by_refusal))
-                 .attach(kj::mv(counted), kj::mv(evicted.fulfiller), kj::mv(end_stream));
+  auto end =
+      worker_.users.WhileAllowed(user_, wish_)
+          .exclusiveJoin(draining_.addBranch())
+          .then([] { return std::string(); },
+                [&worker = worker_, user = user_, read, address = address_](kj::Exception&& e) {
+                  worker.bans.NoteRefusal(user->name, read, e);
+                  return LastEvent(worker.refusals.OfRules(e, {user->name, address}));
+                })
+          .exclusiveJoin(kj::mv(end_by_refusal))
+          .attach(kj::mv(counted), kj::mv(evicted.fulfiller), kj::mv(end_stream));
   auto opened = StreamTopic(worker_.topics, request_, identify_,
                             [start](auto cursor) { return start.Sign(std::move(cursor)); });
   HttpReply reply = co_await opened;

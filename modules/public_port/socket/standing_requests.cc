@@ -61,7 +61,7 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   // A rule may ask a busy actor, for which the other requests do not wait.
   entry.judged =
       judged->then([this, &entry, schema] { Begin(entry, schema); })
-          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, self_.ByRules(e)); });
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { RefuseByRules(entry, e); });
 }
 
 void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema) {
@@ -119,7 +119,7 @@ void StandingRequests::Join(Entry& entry) {
 void StandingRequests::Guard(Entry& entry) {
   entry.allowed =
       worker_.users.WhileAllowed(self_.user, entry.wish)
-          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, self_.ByRules(e)); });
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { RefuseByRules(entry, e); });
 }
 
 // Each is checked now, or frequent new tokens would put off the next check for ever.
@@ -140,7 +140,7 @@ Task<void> StandingRequests::CheckOnce(uint64_t id) {
   Entry& entry = *entries_.at(id);
   entry.failed_checks = checked.ok() ? 0 : entry.failed_checks + 1;
   if (!checked.ok() && PublicUsers::EndsRight(checked.error(), entry.failed_checks))
-    Refuse(entry, self_.ByRules(checked.error()));
+    RefuseByRules(entry, checked.error());
 }
 
 // ---- Ending
@@ -150,6 +150,12 @@ void StandingRequests::Refuse(const Entry& entry, HttpReply problem) {
   if (entry.ended || self_.CloseIfExpired()) return;
   self_.Refuse(entry.id, std::move(problem));
   End(entry.id);
+}
+
+void StandingRequests::RefuseByRules(const Entry& entry, const kj::Exception& refusal) {
+  if (entry.cursor != nullptr || (entry.start && entry.start->resumes()))
+    worker_.bans.NoteRefusal(self_.user->name, {entry.wish.type, entry.wish.key}, refusal);
+  Refuse(entry, self_.ByRules(refusal));
 }
 
 void StandingRequests::End(uint64_t id) {

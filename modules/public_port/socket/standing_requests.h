@@ -49,6 +49,7 @@ class StandingRequests {
   void Guard(Entry& entry);
   Task<void> CheckOnce(uint64_t id);
   void Refuse(const Entry& entry, HttpReply problem);
+  void RefuseByRules(const Entry& entry, const kj::Exception& refusal);
 
   // Messages are never queued for a socket. Its writer calls Refill() when it has room, which takes
   // the next messages from the feeds. So a slow reader costs no memory, and only falls behind.

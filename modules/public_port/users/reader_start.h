@@ -6,8 +6,8 @@
 // place, so nothing is stored about readers. Other places need the rule `history`. Without it, the
 // reader begins at the end of the topic, and is told of a gap.
 //
-// A member who was removed and admitted again must not read what was said in between. So each ban
-// and kick of the user changes the key of the signatures.
+// A member who was removed and admitted again must not read what was said in between. So each
+// removal (bans/removals.h) changes the key of the signatures.
 //
 // For one event loop only.
 #pragma once
@@ -29,6 +29,7 @@ class ReaderStart {
 
   // Returns true while the place that was asked for is not allowed.
   bool is_denied() const { return is_denied_; }
+  bool resumes() const { return asked_.next != 0 && !is_denied_; }  // From an allowed place.
   // Allows the place if a rule gives the user the history. Rejects if an actor that the rule asks
   // gives no answer. This object and `users` outlive the promise.
   kj::Promise<void> AskRules(PublicUsers& users);

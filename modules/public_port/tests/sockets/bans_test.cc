@@ -28,6 +28,11 @@ class LoungeActor final : public Lounge::Actor, public troupe::WithPresence {
     co_await troupe::Bans(context()).Ban(user, absl::Hours(24));
   }
 
+  Task<void> Forget(std::string user) override {  // Without a kick.
+    std::erase(state_.members, user);
+    co_return;
+  }
+
   Task<bool> IsMember(std::string user) const override {
     co_return std::ranges::count(state_.members, user) > 0;
   }
@@ -298,6 +303,31 @@ TEST_P(BansTest, AMemberWhoIsAdmittedAgainReadsNothingFromInBetween) {
   cluster_->Await(bans().Ban("eve", absl::Seconds(1)));
   cluster_->Run(absl::Seconds(2));
   ExpectToResume("eve", readmitted, "missed");
+}
+
+TEST_P(BansTest, APlaceAlsoEndsWhenTheRulesRefuseItsReader) {
+  StartWithBans();
+  for (const char* user : {"bob", "cid"}) cluster_->Await(Room().Admit(user));
+  std::map<std::string, std::string> places;
+  for (const char* user : {"ann", "bob", "cid", "eve"}) places[user] = PlaceOf(user);
+  SocketPeer eve = Login("eve", "b");
+  Enter(eve);
+  PublicPeer of_ann = Stream("ann", "c");
+  for (const auto& [user, place] : places) cluster_->Await(Room().Forget(user));
+  // Two are refused while they read, and two when they come back.
+  EXPECT_THAT(eve.Hear(absl::Seconds(15)), HasSubstr("'status':403"));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(of_ann.ReadUntil("troupe-end"), HasSubstr("troupe-end"));
+  EXPECT_THAT(Login("bob").Ask(Subscribe(1, places["bob"])), HasSubstr("'status':403"));
+  EXPECT_THAT(
+      Connect().Ask(Get("/topics/Crier/hall?last_event_id=" + places["cid"], As(Token("cid")))),
+      HasSubstr(" 403 "));
+  Say("hall", "secret");
+  cluster_->Run(kAtOnce);
+  for (const auto& [user, place] : places) {
+    cluster_->Await(Room().Admit(user));
+    ExpectToResume(user, place, "missed");
+  }
 }
 
 TEST_P(BansTest, AListThatForgetsItsKicksLetsNoOldPlaceCount) {

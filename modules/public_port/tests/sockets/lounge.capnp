@@ -9,5 +9,6 @@ interface Lounge $Troupe.actor(state = "LoungeState") {
   expel @2 (user :Text) -> ();
   banForADay @3 (user :Text) -> ();
   present @4 () -> (users :List(Text)) $Troupe.readOnly;
+  forget @5 (user :Text) -> ();
 }
 struct LoungeState { members @0 :List(Text); }
