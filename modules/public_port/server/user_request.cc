@@ -85,7 +85,8 @@ void UserRequest::ReadQueryOfEvents() {
 Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (verb == Verb::kRead) ReadQueryOfEvents();
   request_.traceparent.clear();  // A stranger must not decide what the cluster traces.
-  auto identified = worker_.users.Identify(std::exchange(request_.token, ""), address_);
+  std::string token = std::exchange(request_.token, "");
+  auto identified = worker_.users.Identify(token, address_);
   auto user = co_await Settled(identified);
   if (user.ok()) {
     user_ = user.value();
@@ -106,7 +107,7 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
                       absl::StrCat("the program lacks Know<", request_.path[1], ">()")});
   }
   wish_ = {verb, *type, request_.path[2]};
-  if (verb == Verb::kRead) co_return co_await Stream();
+  if (verb == Verb::kRead) co_return co_await Stream(std::move(token));
 
   JsonCalls::SharedSchema schema = worker_.calls.KnownSchemaOf(*type);
   if (schema == nullptr) {
@@ -156,13 +157,14 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
 }
 
 // Subscribes to a topic. The events last while the token is valid and the rules agree.
-Task<HttpReply> UserRequest::Stream() {
+Task<HttpReply> UserRequest::Stream(std::string token) {
   if (!worker_.users.Offers(wish_))
     co_return Refuse(worker_.WhyNotOffered(wish_.verb, request_.path[1]));
   if (auto refusal = worker_.TakeOfRules(*user_, wish_)) co_return Refuse(*refusal);
   // Before the rules are judged, so that no kick is missed while an actor is asked.
   auto thrown_out = worker_.bans.WhenKicked(user_->name, wish_.verb, {wish_.type, wish_.key})
-                        .exclusiveJoin(worker_.bans.WhenDisconnected(*user_));
+                        .exclusiveJoin(worker_.bans.WhenDisconnected(*user_))
+                        .exclusiveJoin(worker_.users.WhenSignedOut(user_, std::move(token)));
   const ActorId read{wish_.type, wish_.key};
   // StreamTopic() refuses a malformed place.
   ReaderStart start(worker_.calls.map(), user_, wish_,

@@ -29,7 +29,7 @@ class UserRequest {
   HttpReply Refuse(const Refusal& refusal) { return worker_.refusals.Refuse(refusal, client()); }
   void ReadQueryOfEvents();
   Task<HttpReply> Send(JsonCalls::SharedSchema schema, std::string body);
-  Task<HttpReply> Stream();
+  Task<HttpReply> Stream(std::string token);
 
   PublicWorker& worker_;
   HttpConnection& http_;

@@ -148,7 +148,7 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
   self_.resumable = !message.session.empty();
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
   if (self_.resumable) self_.connection = message.connection;
-  Welcome(user);
+  Welcome(user, message.token);
 }
 
 Task<void> SocketTalk::Renew(const SocketMessage& message) {
@@ -158,11 +158,11 @@ Task<void> SocketTalk::Renew(const SocketMessage& message) {
   if (user->name != self_.user->name || user->issuer != self_.user->issuer)
     co_return self_.Refuse(
         0, self_.Logged({PublicReason::kForbidden, "member token: expected one of the same user"}));
-  Welcome(user);
+  Welcome(user, message.token);
   co_await standing_.JudgeAgain();
 }
 
-void SocketTalk::Welcome(SharedUser user) {
+void SocketTalk::Welcome(SharedUser user, const std::string& token) {
   Json welcome = Json::Object({{"type", "welcome"}});
   if (!user->is_anonymous()) welcome.Add({{"user", user->name}});
   const absl::Duration left = user->expires - ClusterClock::Of(worker_.host).Now();
@@ -173,6 +173,7 @@ void SocketTalk::Welcome(SharedUser user) {
   deadline_ = WatchExpiry().eagerlyEvaluate(nullptr);
   // Each token of the socket has an id of its own, and only the newest one counts.
   thrown_out_ = worker_.bans.WhenDisconnected(*self_.user)
+                    .exclusiveJoin(worker_.users.WhenSignedOut(self_.user, token))
                     .then([this](Refusal&& why) {
                       self_.Refuse(0, self_.Logged(why));
                       standing_.LeaveAll();  // Without the grace time of a lost connection.

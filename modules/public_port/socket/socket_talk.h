@@ -32,7 +32,7 @@ class SocketTalk {
   Task<void> Hello(const SocketMessage& message);
   Task<void> Renew(const SocketMessage& message);
   Task<SharedUser> FindUser(const std::string& token);
-  void Welcome(SharedUser user);
+  void Welcome(SharedUser user, const std::string& token);
   kj::Promise<void> WatchExpiry();
   Task<void> Call(SocketMessage& message);
   Task<void> AddStanding(const SocketMessage& message);
@@ -57,8 +57,8 @@ class SocketTalk {
   StandingRequests standing_{self_, server_.visits_};
   absl::Time said_wait_ = absl::InfinitePast();
   kj::Promise<void> deadline_;  // Of the hello, and then of the token.
-  kj::Promise<void> thrown_out_ =
-      nullptr;  // Ends the socket if its user is banned or disconnected.
+  // Ends the socket if its user is banned, disconnected or signed out.
+  kj::Promise<void> thrown_out_ = nullptr;
 };
 
 }  // namespace troupe

@@ -72,6 +72,28 @@ kj::Promise<SharedUser> PublicUsers::Identify(const std::string& token,
 
 void PublicUsers::Forget(const std::string& user) { logins_->Forget(user); }
 
+kj::Promise<Refusal> PublicUsers::WhenSignedOut(SharedUser user, std::string token) {
+  if (user->is_anonymous() || user->signer) return kj::NEVER_DONE;
+  return WhileKnown(std::move(user), std::move(token)).AsPromise().then([] {
+    return troupe::Refusal{PublicReason::kExpiredToken,
+                           "the token has expired early: the service no longer knows it"};
+  });
+}
+
+// A function that gives no answer ends nothing, or an outage of its database would close all
+// sockets. The pauses differ, because the clients of a dead node come back together.
+Task<void> PublicUsers::WhileKnown(SharedUser user, std::string token) {
+  for (;;) {
+    const absl::Duration pause = node_.options().recheck * (1 + host_.random().Unit() / 10);
+    co_await host_.timer().afterDelay(ToKj(std::max(pause, absl::Seconds(1))));
+    auto identified = Identify(token, user->address);
+    auto found = co_await Settled(identified);
+    if (found.ok() ? found.value()->name != user->name
+                   : ErrorCodeOf(found.error()) == ErrorCode::kNeedsToken)
+      co_return;
+  }
+}
+
 const char* PublicUsers::WhyVoid(const KnownUser& user) const {
   if (ClusterClock::Of(host_).Now() >= user.expires) return "has expired";
   const auto has_signer = [&user](const JwtKeys& keys) {

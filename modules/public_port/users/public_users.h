@@ -12,6 +12,7 @@
 #include <string>
 
 #include "troupe/permissions/rules.h"
+#include "troupe/public_port/limits/refusals.h"
 #include "troupe/public_port/users/known_user.h"
 
 namespace troupe {
@@ -39,6 +40,9 @@ class PublicUsers {
   kj::Promise<SharedUser> Identify(const std::string& token, const std::string& address);
   // Makes the program's function `authenticate` check the user's tokens again.
   void Forget(const std::string& user);
+  // For a socket or stream, whose user Identify() has found by this token. Asks `authenticate`
+  // again and again, and resolves when it no longer finds that user. Never resolves for a JWT.
+  kj::Promise<troupe::Refusal> WhenSignedOut(SharedUser user, std::string token);
   // Returns why the user's token counts no longer, such as "has expired", or null.
   const char* WhyVoid(const KnownUser& user) const;
 
@@ -72,6 +76,7 @@ class PublicUsers {
   Rules::Verdict VerdictOn(const KnownUser& user, const Wish& wish) const;
   kj::Exception Refusal(const KnownUser& user, const Wish& wish) const;
   Task<void> AskActors(SharedUser user, std::vector<Doubt> doubts);
+  Task<void> WhileKnown(SharedUser user, std::string token);
   Task<void> CheckAgain(SharedUser user, Wish wish);
   kj::Promise<void> FollowRules();
   void ExpectChange();

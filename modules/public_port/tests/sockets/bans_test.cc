@@ -4,6 +4,7 @@
 #include "lounge.troupe.h"
 #include "socket_fixture.h"
 #include "troupe/public_port/ban_list.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -394,6 +395,36 @@ TEST_P(BansTest, ADisconnectedUserComesBackOnlyIfItsSessionIsStillGood) {
   for (SocketPeer& eve : eves) EXPECT_THAT(eve.Hear(), HasSubstr("'reason':'expired-token'"));
   EXPECT_THAT(Open().Ask(hello), HasSubstr("it is unknown"));
   Login("eve");
+}
+
+TEST_P(BansTest, SocketsAndStreamsEndWithTheirSessionButNotWithAnOutageOfItsCheck) {
+  enum class Session { kOpen, kUnreadable, kDeleted };
+  const auto session = std::make_shared<Session>(Session::kOpen);
+  options_.users.authenticate = [session](const LoginAttempt&) -> Task<std::optional<User>> {
+    using Answer = kj::Promise<std::optional<User>>;
+    if (*session == Session::kUnreadable) return Answer(Failed("the database is down"));
+    return Answer(*session == Session::kOpen ? std::optional(User{"eve"}) : std::nullopt);
+  };
+  StartWithBans();
+  SocketPeer eve = Open();
+  EXPECT_THAT(eve.Ask("{'type':'hello','token':'session-1'}"), HasSubstr("welcome"));
+  PublicPeer events = Connect("b");
+  EXPECT_THAT(events.Ask(Get("/topics/Crier/hall", As("session-1"))), HasSubstr(" 200 "));
+  const auto hear_within_27_seconds = [&eve] {
+    std::string heard = "silence";
+    for (int i = 0; i < 3 && heard == "silence"; ++i) heard = eve.Hear(absl::Seconds(9));
+    return heard;
+  };
+  EXPECT_EQ(hear_within_27_seconds(), "silence");
+  *session = Session::kUnreadable;
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(hear_within_27_seconds(), "silence");
+  Say("hall", "still here");
+  EXPECT_THAT(events.ReadUntil("still here"), HasSubstr("still here"));
+
+  *session = Session::kDeleted;
+  EXPECT_THAT(hear_within_27_seconds(), HasSubstr("'reason':'expired-token'"));
+  cluster_->Run(absl::Seconds(12));
+  EXPECT_THAT(events.ReadUntil("expired-token"), HasSubstr("troupe-end"));
 }
 
 }  // namespace
