@@ -127,12 +127,12 @@ void ActorChecks::CheckRun(const ActorUpdate& image, OfflineRun& run) {
                    if (run.table() != 0) part = actor_->FindPart(run.table());
                  })) {
       if (ErrorCodeOf(*error) != kNeedsNode) Throw(*error);
-      return {kUndecided, Words(*error)};
+      return {kNotChecked, Words(*error)};
     }
     const auto [kind, why] = run.Replay(*object, part);
     if (kind == OfflineRun::Verdict::Kind::kPauses)
       return {kProblem, "it would be paused, because " + why};
-    return {kind == OfflineRun::Verdict::Kind::kFits ? kFits : kUndecided, why};
+    return {kind == OfflineRun::Verdict::Kind::kFits ? kFits : kNotChecked, why};
   });
 }
 

@@ -141,10 +141,7 @@ bool BuildFitsBackup(const Settings& settings, Registry& registry) {
   if (problems == 0 && report.not_checked() > 0)
     Throw(Failed("some of its actors need a running node: see the lines with \"not checked\""));
   if (problems == 0) {
-    std::cout << "this build fits the backup";
-    if (report.undecided() > 0)
-      std::cout << ", but " << report.undecided() << " of its waiting methods could not be checked";
-    std::cout << std::endl;
+    std::cout << "this build fits the backup" << std::endl;
   } else {
     std::cout << "this build does not fit the backup: " << problems
               << (problems == 1 ? " problem" : " problems") << std::endl;

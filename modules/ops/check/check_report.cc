@@ -61,7 +61,6 @@ struct CheckReport::Shared {
   SharedText<1500> name;
 
   uint64_t problems = 0;
-  uint64_t undecided = 0;
   bool finished = false;
   SharedText<kReasonBytesMax> error;
   uint32_t group_count = 0;
@@ -97,7 +96,6 @@ void CheckReport::End(Verdict verdict, std::string_view why) {
   ++shared_->changes;
   Group& group = shared_->groups.at(shared_->group);
   ++group.items;
-  shared_->undecided += verdict == Verdict::kUndecided;
   if (verdict == Verdict::kProblem) {
     ++shared_->problems;
     if (++group.problems <= kListedOfGroupMax) PrintFinding("problem: ", shared_->name.get(), why);
@@ -134,10 +132,8 @@ uint64_t CheckReport::problems() const { return shared_->problems; }
 uint64_t CheckReport::not_checked() const {
   uint64_t count = 0;
   for (uint32_t i = 0; i < shared_->group_count; ++i) count += shared_->groups.at(i).not_checked;
-  return count - shared_->undecided;
+  return count;
 }
-
-uint64_t CheckReport::undecided() const { return shared_->undecided; }
 
 void CheckReport::PrintGroups() const {
   std::vector<std::string> lines;

@@ -35,9 +35,7 @@ class CheckReport {
   // ---- Items. `group` is a line of the summary, such as "workflows of Customer".
   void Begin(Position position, const std::string& group, std::string_view name,
              absl::Duration limit);
-  // kUndecided is shown like kNotChecked, but lets the check pass. It is for waiting methods, of
-  // which each backup of a busy cluster has others, and which at worst are paused.
-  enum class Verdict : uint8_t { kFits, kProblem, kNotChecked, kUndecided };
+  enum class Verdict : uint8_t { kFits, kProblem, kNotChecked };
   void End(Verdict verdict, std::string_view why = {});
   Position last() const;  // Of the last item that has begun.
 
@@ -53,8 +51,7 @@ class CheckReport {
   void Finish(std::string_view error);
   std::optional<std::string> finished() const;
   uint64_t problems() const;
-  uint64_t not_checked() const;  // Without the undecided ones.
-  uint64_t undecided() const;
+  uint64_t not_checked() const;
   void PrintGroups() const;
 
  private:

@@ -46,8 +46,8 @@ check 1 "$first" dearer 'waiting methods of Buyer: 0 of 5 fit' 'does not fit the
   'problem: Buyer/called, its waiting Buyer.buy: it would be paused, because its replay calls Till.charge on Till/main with other arguments' \
   'problem: Buyer/reminded, its waiting reminder' 'problem: Buyer/fetches, its waiting Buyer.buy'
 check 1 "$first" free 'waiting methods of Buyer: 0 of 5 fit' 'but has not replayed its effect Till.charge'
-check 0 "$first" curious 'its replay waits for Till.price on Till/other' \
-  'but 5 of its waiting methods could not be checked'
+check 2 "$first" curious 'its replay waits for Till.price on Till/other' \
+  'waiting methods of Buyer: 0 of 5 fit, 5 not checked' 'some of its actors need a running node'
 check 0 "$renamed" same 'waiting methods of Buyer: 5 of 5 fit' 'workflows of Buyer: 1 of 1 fit'
 has_state '{"charges":5}'
 
