@@ -16,7 +16,7 @@
 namespace troupe {
 
 struct ListedFile {
-  enum class Kind : uint8_t { kFile, kDirectory, kSymlink };
+  enum class Kind : uint8_t { kFile, kDirectory, kSymlink, kHardLink };
   // From one listing to the next. A file that was rewritten once keeps that mark.
   enum class History : uint8_t { kUnchanged, kGrows, kRewritten };
 
@@ -32,6 +32,8 @@ struct ListedFile {
   uint64_t length = 0;
   uint64_t sum = 0;
   // A file that begins with these bytes, relative to EpochDir::run_dir(). Or a symlink's target.
+  // Of a file with several names, the first in the listing is a kFile. The others are kHardLink,
+  // and have that name here.
   std::string source = "";
   // Set if `source` is a hard link to the file, and no copy: when that was last modified.
   int64_t linked_ns = 0;

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/output/replay.h"
 #include "troupe/compute/rank_data.h"
@@ -22,6 +24,12 @@ ListedFile::Kind KindOf(const std::filesystem::file_status& status) {
   if (std::filesystem::is_symlink(status)) return ListedFile::Kind::kSymlink;
   return std::filesystem::is_directory(status) ? ListedFile::Kind::kDirectory
                                                : ListedFile::Kind::kFile;
+}
+
+ListedFile HardLinkTo(const std::string& name, ListedFile file) {
+  file.kind = ListedFile::Kind::kHardLink;
+  file.source = name;
+  return file;
 }
 
 }  // namespace
@@ -49,10 +57,17 @@ void OutputSteps::Note(Listing now) {
 Listing OutputSteps::Look() {
   Listing now;
   const std::filesystem::path files = dir_.files();
-  for (const std::string& name : NamesBelow(files)) {
+  std::vector<std::string> names = NamesBelow(files);
+  std::ranges::sort(names);
+  std::map<std::pair<dev_t, ino_t>, std::string> first_names;
+  for (const std::string& name : names) {
     const auto status = std::filesystem::symlink_status(files / name);
     if (std::filesystem::is_regular_file(status)) {
-      now[name] = LookAtFile(name);
+      const OutputFile file(files / name, O_RDONLY);
+      const std::pair inode(file.status().st_dev, file.status().st_ino);
+      const std::string& first =
+          file.status().st_nlink > 1 ? first_names.try_emplace(inode, name).first->second : name;
+      now[name] = first == name ? LookAtFile(name, file) : HardLinkTo(first, now.at(first));
     } else if (std::filesystem::is_directory(status)) {
       now[name] = {ListedFile::Kind::kDirectory};
     } else if (std::filesystem::is_symlink(status)) {
@@ -65,8 +80,7 @@ Listing OutputSteps::Look() {
   return now;
 }
 
-ListedFile OutputSteps::LookAtFile(const std::string& name) {
-  const OutputFile file(dir_.files() / name, O_RDONLY);
+ListedFile OutputSteps::LookAtFile(const std::string& name, const OutputFile& file) {
   const decltype(Sighting::stamp) stamp(file.status().st_ino, file.length(), file.modified_ns(),
                                         file.changed_ns());
   const auto now = std::chrono::steady_clock::now();
@@ -161,6 +175,8 @@ void OutputSteps::Restore(Listing step) {
       fs::create_directories(files / name);
     } else if (file.kind == ListedFile::Kind::kSymlink) {
       fs::create_symlink(file.source, files / name);
+    } else if (file.kind == ListedFile::Kind::kHardLink) {
+      fs::create_hard_link(files / file.source, files / name);
     } else {
       try {
         RestoreFile(name, file);

@@ -53,7 +53,7 @@ class OutputSteps {
     ListedFile file = {};
   };
 
-  ListedFile LookAtFile(const std::string& name);
+  ListedFile LookAtFile(const std::string& name, const OutputFile& file);
   void Keep(const std::string& name, ListedFile& file);
   void LinkIfIdle(const std::string& name, ListedFile& file);
   std::string NewSource();

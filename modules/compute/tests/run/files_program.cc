@@ -43,6 +43,7 @@ void SetUp() {
   if (way == "tidy") Shell("touch scratch; mkdir empty");
   if (way == "tidy" && ::symlink((start_directory + "/input").c_str(), "input") != 0) std::exit(2);
   if (way.starts_with("large")) Shell("echo first >large; truncate -s 64M large");
+  if (way == "linked") Shell("ln rows alias; ln rows twin");
   if (way == "open") std::fopen("rows", "a");
   if (way == "mapped") {
     const int file = ::open("rows", O_RDWR);

@@ -68,6 +68,12 @@ files_may_be_renamed_removed_and_linked() {
   same tidy
 }
 
+hard_links_stay_one_file() {
+  killed 0 linked
+  same linked
+  [[ files/rows -ef files/alias && files/rows -ef files/twin ]] || fail "the links are split"
+}
+
 a_replay_that_differs_ends_with_an_error_and_both_versions() {
   for way in variable buffer header; do
     killed 1 $way
