@@ -51,6 +51,11 @@ class OutputFile {
   struct stat status_ = {};
 };
 
+// Ignores errors, because some file systems have no modes.
+inline void SetFileMode(const std::filesystem::path& path, uint32_t mode) {
+  ::chmod(path.c_str(), mode);
+}
+
 // Makes the names in a directory durable, as far as its file system can.
 void SyncNamesIn(const std::filesystem::path& directory);
 

@@ -13,7 +13,7 @@ namespace troupe {
 namespace {
 
 // After this line, each entry has its name, its source and its numbers, each ended by a zero byte.
-constexpr std::string_view kListingHead = "troupe listing 1\n";
+constexpr std::string_view kListingHead = "troupe listing 2\n";
 
 }  // namespace
 

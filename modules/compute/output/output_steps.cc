@@ -69,7 +69,8 @@ Listing OutputSteps::Look() {
           file.status().st_nlink > 1 ? first_names.try_emplace(inode, name).first->second : name;
       now[name] = first == name ? LookAtFile(name, file) : HardLinkTo(first, now.at(first));
     } else if (std::filesystem::is_directory(status)) {
-      now[name] = {ListedFile::Kind::kDirectory};
+      now[name] = {.kind = ListedFile::Kind::kDirectory,
+                   .mode = static_cast<uint32_t>(status.permissions())};
     } else if (std::filesystem::is_symlink(status)) {
       const std::string target = std::filesystem::read_symlink(files / name);
       now[name] = {.kind = ListedFile::Kind::kSymlink,
@@ -186,6 +187,10 @@ void OutputSteps::Restore(Listing step) {
       }
     }
   }
+  // A directory gets its mode last, because that may forbid writing.
+  for (const auto& [name, file] : step) {
+    if (file.kind == ListedFile::Kind::kDirectory) SetFileMode(files / name, file.mode);
+  }
   WriteListing(linked_, dir_.home() / "linked");
   SetDeadFilesAside(dir_, step);
   Note(std::move(step));
@@ -205,8 +210,7 @@ void OutputSteps::RestoreFile(const std::string& name, ListedFile& file) {
                         : absl::StrCat("its copy ", source.string(), " is damaged"));
   }
   kept.CopyTo(OutputFile(path, O_WRONLY | O_CREAT | O_EXCL), 0, file.length);
-  std::error_code ignored;  // Some file systems have no modes.
-  std::filesystem::permissions(path, static_cast<std::filesystem::perms>(file.mode), ignored);
+  SetFileMode(path, file.mode);
 }
 
 void CheckLinkedFiles(const EpochDir& dir, const Listing& linked, LinkCheck check) {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -56,6 +57,8 @@ void PublishOutput(const EpochDir& dir, const std::vector<std::string>& may_diff
   CheckLinkedFiles(dir, ReadListing(dir.home() / "linked").value_or(Listing()), LinkCheck::kBytes);
   const std::vector<ReplayDifference> differences = ReplayDifferences(dir, may_differ);
   std::set<fs::path> directories = {dir.output};
+  std::map<fs::path, uint32_t>
+      modes;  // Of new directories, which stay writable until they are full.
   for (const std::string& name : NamesBelow(dir.files())) {
     const fs::path from = dir.files() / name;
     const fs::path to = fs::path(dir.output) / name;
@@ -63,13 +66,17 @@ void PublishOutput(const EpochDir& dir, const std::vector<std::string>& may_diff
     // The link `current` would make a file of that name look published.
     if (name == "current" && fs::is_symlink(to)) fs::remove(to);
     if (fs::is_directory(status)) {
-      fs::create_directories(to);
+      if (fs::create_directories(to)) {
+        modes[to] = static_cast<uint32_t>(status.permissions());
+        SetFileMode(to, modes[to] | S_IRWXU);
+      }
       directories.insert(to);
     } else if (fs::is_regular_file(status) || fs::is_symlink(status)) {
       PublishFile(dir, from, to);
     }
   }
   const std::string differing = KeepBothVersions(dir, differences);
+  for (const auto& [directory, mode] : modes) SetFileMode(directory, mode);
   for (const fs::path& directory : directories) SyncNamesIn(directory);
   if (differing.empty()) return;
   throw RankError(absl::StrCat(

@@ -61,7 +61,7 @@ void Write(int64_t step) {
   if (way == "count") Put("rows", "r+", number);
   if (way == "best" && step == 7) Put("best", "w", number);
   if (way == "times") Put("log", "a", std::to_string(::getpid()) + "\n");
-  if (way == "tidy" && step == 5) Shell("rm scratch");
+  if (way == "tidy" && step == 5) Shell("rm scratch; mkdir -m 700 private");
   if (way == "tidy" && step == 35) Shell("mv rows rows.1");
   if (way == "large-changed" && step == 35) Put("large", "r+", "other");
 }

@@ -66,6 +66,7 @@ files_may_be_renamed_removed_and_linked() {
   DIE_AT=37 run 0 -n 2 --wdir files "$home/$program" tidy
   rmdir files/died
   same tidy
+  [[ $(stat -c %a files/private) == 700 ]] || fail "a directory has lost its mode"
 }
 
 hard_links_stay_one_file() {
