@@ -1,8 +1,11 @@
 #include "troupe/compute/output/publish.h"
 
 #include <fcntl.h>
+#include <zlib.h>
 
+#include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -37,15 +40,37 @@ void PublishFile(const EpochDir& dir, const std::filesystem::path& from,
   }
 }
 
+// A compressor that outlives its rank by a moment sees the end of its input, and closes its stream
+// where the replay goes on. So for gzip files, the decompressed bytes decide.
+bool RepeatsGzipContents(const std::filesystem::path& dead, const std::filesystem::path& live) {
+  constexpr int kUnzippedBytes = 64 << 10;
+  using GzipFile = std::unique_ptr<gzFile_s, int (*)(gzFile)>;
+  const GzipFile old_file(::gzopen(dead.c_str(), "rbe"), ::gzclose);
+  const GzipFile new_file(::gzopen(live.c_str(), "rbe"), ::gzclose);
+  if (!old_file || !new_file || ::gzdirect(old_file.get()) != 0) return false;
+  std::vector<char> theirs(kUnzippedBytes);
+  std::vector<char> ours(kUnzippedBytes);
+  while (true) {
+    const int count = ::gzread(old_file.get(), theirs.data(), kUnzippedBytes);
+    if (count <= 0) return count == 0;
+    if (::gzread(new_file.get(), ours.data(), static_cast<unsigned>(count)) != count ||
+        !std::equal(theirs.begin(), theirs.begin() + count, ours.begin())) {
+      return false;
+    }
+  }
+}
+
 std::string KeepBothVersions(const EpochDir& dir, const std::vector<ReplayDifference>& all) {
   std::string text;
-  for (size_t named = 0; const ReplayDifference& one : all) {
+  std::set<std::string> names;
+  for (const ReplayDifference& one : all) {
+    if (!names.insert(one.name).second) continue;
     PublishFile(dir, one.dead_file, absl::StrCat(dir.output, "/", one.name, ".before-restart"));
-    if (++named > kDifferencesNamedMax) continue;
+    if (names.size() > kDifferencesNamedMax) continue;
     absl::StrAppend(&text, text.empty() ? "" : ", ", one.name, " from byte ", one.offset, " on");
   }
-  if (all.size() > kDifferencesNamedMax) {
-    absl::StrAppend(&text, ", and ", all.size() - kDifferencesNamedMax, " more files");
+  if (names.size() > kDifferencesNamedMax) {
+    absl::StrAppend(&text, ", and ", names.size() - kDifferencesNamedMax, " more files");
   }
   return text;
 }
@@ -55,7 +80,10 @@ std::string KeepBothVersions(const EpochDir& dir, const std::vector<ReplayDiffer
 void PublishOutput(const EpochDir& dir, const std::vector<std::string>& may_differ) {
   namespace fs = std::filesystem;
   CheckLinkedFiles(dir, ReadListing(dir.home() / "linked").value_or(Listing()), LinkCheck::kBytes);
-  const std::vector<ReplayDifference> differences = ReplayDifferences(dir, may_differ);
+  std::vector<ReplayDifference> differences = ReplayDifferences(dir, may_differ);
+  std::erase_if(differences, [&](const ReplayDifference& one) {
+    return RepeatsGzipContents(one.dead_file, dir.files() / one.name);
+  });
   std::set<fs::path> directories = {dir.output};
   std::map<fs::path, uint32_t>
       modes;  // Of new directories, which stay writable until they are full.

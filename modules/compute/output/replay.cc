@@ -109,7 +109,6 @@ std::vector<ReplayDifference> ReplayDifferences(const EpochDir& dir,
       const std::filesystem::path dead_file = home / "unmatched" / name;
       if (!IsPlainFile(dead_file) || !IsPlainFile(dir.files() / name)) continue;
       if (MayDiffer(name, may_differ)) continue;
-      if (std::ranges::count(differences, name, &ReplayDifference::name) > 0) continue;
       const OutputFile live(dir.files() / name, O_RDONLY);
       const auto history = ListedFile::Of(live, FindListed(last, name)).history;
       if (history != ListedFile::History::kGrows) continue;

@@ -28,7 +28,7 @@ struct ReplayDifference {
   uint64_t offset = 0;
   std::filesystem::path dead_file;
 };
-// For an epoch that has finished. Returns at most one difference for each file.
+// For an epoch that has finished. The differences from the oldest epoch come first.
 std::vector<ReplayDifference> ReplayDifferences(const EpochDir& dir,
                                                 const std::vector<std::string>& may_differ);
 

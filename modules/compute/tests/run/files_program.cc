@@ -21,6 +21,7 @@ namespace {
 std::string way, start_directory, buffer;
 int rank = 0, ranks = 0;
 uint64_t dice = 1, forgotten = 1;
+FILE* compressor = nullptr;
 std::atomic<int> told_to_stop = 0;
 
 long NumberIn(const char* variable) {
@@ -57,6 +58,13 @@ void Write(int64_t step) {
   const std::string number = std::to_string(step);
   buffer += number + " " + std::to_string((way == "variable" ? forgotten : dice) >> 40) + "\n";
   if (way == "pipe") Shell("echo " + number + " | gzip -n >>rows.gz");
+  if (way.starts_with("stream")) {
+    // In a session of its own, the child always outlives its rank. Otherwise it only often does.
+    if (compressor == nullptr) compressor = ::popen("exec setsid gzip -n >>rows.gz", "w");
+    std::fprintf(compressor, "%s\n", std::to_string(way == "stream" ? dice : forgotten).c_str());
+    std::fflush(compressor);
+    if (step % 10 == 9) ::pclose(std::exchange(compressor, nullptr));
+  }
   if (way != "buffer" || step % 12 == 11) Put("rows", "a", std::exchange(buffer, ""));
   if (way == "count") Put("rows", "r+", number);
   if (way == "best" && step == 7) Put("best", "w", number);

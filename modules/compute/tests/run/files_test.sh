@@ -87,6 +87,13 @@ a_replay_that_differs_ends_with_an_error_and_both_versions() {
   says "saves the restored step [23]0 again, but has changed"
 }
 
+a_compressor_may_close_its_stream_after_the_kill() {
+  killed 0 stream
+  same stream
+  killed 1 stream-variable
+  says "other bytes than before it: rows.gz from byte"
+}
+
 a_log_with_times_can_be_exempted() {
   killed 0 times --may-differ 'lo?'
   cmp {expected,files}/rows || fail "other rows"
