@@ -80,7 +80,7 @@ struct TeamOptions {
   // Patterns, as for a shell, of the output files that a replay need not repeat.
   std::vector<std::string> may_differ = {};
   // If true, the ranks go back from their second checkpoint to the first, and the team fails unless
-  // they then reach the same memory and files again.
+  // they then reach the same memory and files again. After that, the team starts afresh.
   bool rehearse = false;
   // MPI does not encrypt. So ranks on several machines may use it only if this says that nobody
   // else can reach their network.

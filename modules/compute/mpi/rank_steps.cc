@@ -123,19 +123,11 @@ void RankSteps::Save(Sum sum, uint64_t step) {
     host_.Report(RankReport::kWarning,
                  "a restart will fail, unless it protects each id before MPIX_Restore()");
   }
-  // The memory comes first, because it tells more about the cause than a file does.
-  const bool rehearses = checkpoints_.RehearsesAt(step);
-  const bool replays = rehearses && !host_.rehearsed.empty();
-  if (replays) {
-    sum(0);
-    RehearseMemory(step);
-  }
+  if (checkpoints_.RehearsesAt(step)) Rehearse(sum, step);
   WithOutput(sum, "MPIX_Save()", [&] {
     if (!output_) BeginOutput();
-    if (rehearses) RehearseOutput(step);
-    if (!rehearses || replays) SaveOutput(step);
+    SaveOutput(step);
   });
-  if (rehearses && !replays) RehearseMemory(step);
   std::vector<int> ids;
   checkpoints_.Save(step, Pieces<Input>(ids));
 }
@@ -174,7 +166,16 @@ uint64_t RankSteps::OldestNeededStep() {
   return oldest.value_or(0);
 }
 
+// The memory comes first, because it tells more about the cause than a file does.
+void RankSteps::Rehearse(Sum sum, uint64_t step) {
+  sum(0);
+  const std::string sums = RehearseMemory(step);
+  WithOutput(sum, "MPIX_Save()", [&] { RehearseOutput(step); });
+  checkpoints_.GoBack(step, sums);
+}
+
 void RankSteps::RehearseOutput(uint64_t step) {
+  if (!output_) BeginOutput();
   const Listing now = output_->Look();
   if (host_.rehearsed.empty()) return WriteListing(now, dir_.home() / "rehearsed");
   Listing first;
@@ -189,14 +190,14 @@ void RankSteps::RehearseOutput(uint64_t step) {
                                "; if the file has times, exempt it with --may-differ"));
 }
 
-void RankSteps::RehearseMemory(uint64_t step) {
+std::string RankSteps::RehearseMemory(uint64_t step) {
   std::vector<Checkpoints::Fingerprint> pieces;
   pieces.reserve(memory_.size());
   for (const auto& [id, memory] : memory_) {
     pieces.push_back({absl::StrCat("the memory with the id ", id),
                       stand_ins_.contains(id) ? stand_ins_[id] : SumOfBytes(memory)});
   }
-  checkpoints_.Rehearse(step, std::move(pieces));
+  return checkpoints_.Rehearse(step, std::move(pieces));
 }
 
 // A rehearsal needs the same steps twice, so it gets no extra one.

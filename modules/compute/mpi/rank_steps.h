@@ -43,8 +43,9 @@ class RankSteps {
   void WithOutput(Sum sum, const char* call, const std::function<void()>& work);
   void BeginOutput();
   void SaveOutput(uint64_t step);
+  [[noreturn]] void Rehearse(Sum sum, uint64_t step);
   void RehearseOutput(uint64_t step);
-  void RehearseMemory(uint64_t step);
+  std::string RehearseMemory(uint64_t step);
   uint64_t OldestNeededStep();
 
   ProcessHost& host_;

@@ -38,7 +38,7 @@ std::optional<uint64_t> Checkpoints::AwaitLastStep() {
                                " (wait_limit) for ", awaited));
 }
 
-void Checkpoints::Rehearse(uint64_t step, std::vector<Fingerprint> pieces) {
+std::string Checkpoints::Rehearse(uint64_t step, std::vector<Fingerprint> pieces) const {
   for (; pieces.size() > kRehearsedPiecesMax; pieces.pop_back()) {
     Fingerprint& rest = pieces[kRehearsedPiecesMax - 1];
     rest.sum = rest.sum * 31 + pieces.back().sum;
@@ -46,14 +46,8 @@ void Checkpoints::Rehearse(uint64_t step, std::vector<Fingerprint> pieces) {
   }
   std::vector<uint64_t> sums = {step};
   for (const Fingerprint& piece : pieces) sums.push_back(piece.sum);
-  if (host_.rehearsed.empty()) {
-    AwaitLastStep();
-    host_.Report(RankReport::kRehearses, std::string(reinterpret_cast<const char*>(sums.data()),
-                                                     sums.size() * sizeof(uint64_t)));
-    host_.AwaitSaved(step, host_.wait_limit);
-    throw RankError(
-        "all ranks must save the same steps, but others have not reached the rehearsal");
-  }
+  std::string text(reinterpret_cast<const char*>(sums.data()), sums.size() * sizeof(uint64_t));
+  if (host_.rehearsed.empty()) return text;
   std::vector<uint64_t> first(std::max(sums.size(), host_.rehearsed.size() / sizeof(uint64_t)));
   host_.rehearsed.copy(reinterpret_cast<char*>(first.data()), first.size() * sizeof(uint64_t));
   if (first[0] != step) {
@@ -67,7 +61,14 @@ void Checkpoints::Rehearse(uint64_t step, std::vector<Fingerprint> pieces) {
                                  " differs after a restart from step ", *last_step_,
                                  kAdviceAfterRehearsal));
   }
-  host_.rehearses = false;
+  return text;
+}
+
+void Checkpoints::GoBack(uint64_t step, const std::string& sums) {
+  AwaitLastStep();
+  host_.Report(RankReport::kRehearses, sums);
+  host_.AwaitSaved(step, host_.wait_limit);
+  throw RankError("all ranks must save the same steps, but others have not reached the rehearsal");
 }
 
 // A loop that saves at its top does that after each restart. Other data would mean that the program

@@ -25,13 +25,14 @@ class Checkpoints {
   // Waits until all ranks have saved the newest step of this rank, and returns that step.
   std::optional<uint64_t> AwaitLastStep();
 
-  // Returns true if Rehearse() must precede the Save() of this step.
+  // Returns true if the rank must call Rehearse() and GoBack() in place of the Save() of this step.
   bool RehearsesAt(uint64_t step) const {
     return host_.rehearses && last_step_ && step > *last_step_;
   }
-  // At the first time, asks for a restart, and never returns. After that restart, throws unless the
-  // step is the same again.
-  void Rehearse(uint64_t step, std::vector<Fingerprint> pieces);
+  // Returns the sums for GoBack(). In the replay, throws unless they are those of the first time.
+  std::string Rehearse(uint64_t step, std::vector<Fingerprint> pieces) const;
+  // Waits for the restart that comes when all ranks have called this.
+  [[noreturn]] void GoBack(uint64_t step, const std::string& sums);
 
   bool uses_output = false;  // Only MPIX_Save() can save a step then.
 

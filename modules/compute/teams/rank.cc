@@ -26,7 +26,7 @@ void Rank::SaveBytes(uint64_t step, std::initializer_list<Input> data) {
       pieces.push_back(
           {absl::StrCat("argument ", pieces.size() + 2, " of Save()"), SumOfBytes(piece.bytes)});
     }
-    run_.checkpoints.Rehearse(step, std::move(pieces));
+    run_.checkpoints.GoBack(step, run_.checkpoints.Rehearse(step, std::move(pieces)));
   }
   run_.checkpoints.Save(step, data);
 }

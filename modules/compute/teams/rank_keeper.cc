@@ -17,7 +17,7 @@ Welcome WelcomeOf(const RankSetup& setup) {
                    {},
                    team.saved_step(),
                    team.options.wait_limit,
-                   team.options.rehearse && !team.has_rehearsed}};
+                   team.rehearses()}};
   if (team.rehearsed.contains(setup.rank)) welcome.place.rehearsed = team.rehearsed.at(setup.rank);
   for (size_t rank = 0; rank < team.node_of_rank.size(); ++rank) {
     welcome.place.nodes.push_back(team.NodeOf(rank).name);

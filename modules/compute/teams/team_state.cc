@@ -157,13 +157,23 @@ void TeamState::Decide(const NodeNews& news, absl::Time now) {
   } else if (fault && well.size() == nodes.size()) {
     OnFault(now);
   } else if (rehearsing.size() == node_of_rank.size()) {
-    rehearsed = rehearsing;
-    Restart("the rehearsal goes back from the second checkpoint to the first", now);
+    OnAllGoBack(now);
   } else if (has_saved && results.empty() && stopping == Stopping::kNo) {
     OnStepSaved(now);
   } else if (uses_checkpoints && phase == TeamPhase::kComputing) {
     Watch(now);
   }
+}
+
+void TeamState::OnAllGoBack(absl::Time now) {
+  if (rehearsed.empty()) {
+    rehearsed = rehearsing;
+    return Restart("the rehearsal goes back from the second checkpoint to the first", now);
+  }
+  // The ranks may lack a variable that shows only later, so the job must not use their work.
+  has_rehearsed = true;
+  ForgetSteps();
+  Restart("the job itself begins after the rehearsal", now);
 }
 
 void TeamState::OnFault(absl::Time now) {
@@ -232,8 +242,7 @@ bool TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
   }
   if (saving.size() < node_of_rank.size()) return false;
   saved = std::exchange(saving, {});
-  saved_awaits_disk = !options.save_dir.empty();
-  has_rehearsed |= !std::exchange(rehearsed, {}).empty();
+  saved_awaits_disk = !options.save_dir.empty() && (!rehearses() || stopping != Stopping::kNo);
   // The first step after a crash is no progress yet: the program may crash after each Save().
   if (std::exchange(crashed, {}).empty()) setbacks = 0;
   return true;
@@ -310,19 +319,21 @@ void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
   }
   ++setbacks;
   if (news.step_is_lost && saved_step() == restored_step) {
-    saved.clear();
-    rehearsed.clear();
-    unwritten.clear();
-    if (options.save_dir.empty()) {
-      reason += ", so the team starts from the beginning";
-    } else {
-      phase = TeamPhase::kOpening;
-    }
+    ForgetSteps();
+    if (options.save_dir.empty()) reason += ", so the team starts from the beginning";
     warning = reason;  // The next restart may replace `why` before anybody has read it.
-    saved_awaits_disk = false;
-    stopping = std::min(stopping, Stopping::kAwaitsStep);
   }
   Restart(std::move(reason), now);
+}
+
+// The next epoch goes on from save_dir, or from the beginning.
+void TeamState::ForgetSteps() {
+  saved.clear();
+  rehearsed.clear();
+  unwritten.clear();
+  if (!options.save_dir.empty()) phase = TeamPhase::kOpening;
+  saved_awaits_disk = false;
+  stopping = std::min(stopping, Stopping::kAwaitsStep);
 }
 
 void TeamState::Restart(std::string reason, absl::Time now) {

@@ -119,6 +119,7 @@ struct TeamState {
   void StopAfterNextStep();
 
   bool running() const { return state == TeamStatus::State::kRunning; }
+  bool rehearses() const { return options.rehearse && !has_rehearsed; }
   std::optional<uint64_t> saved_step() const;
   uint64_t origin() const { return id.lo + epoch; }
   const TeamNode& NodeOf(size_t rank) const { return nodes[node_of_rank[rank]]; }
@@ -172,6 +173,7 @@ struct TeamState {
  private:
   void TakeFacts(const NodeNews& news);
   void Decide(const NodeNews& news, absl::Time now);
+  void OnAllGoBack(absl::Time now);
   void OnFault(absl::Time now);
   void Watch(absl::Time now);
   std::vector<std::optional<size_t>> PresentNodes() const;
@@ -182,6 +184,7 @@ struct TeamState {
   void OnChoreDone(const DiskChore& chore);
   void OnAllFinished(const NodeNews& news, absl::Time now);
   void OnInterruption(const NodeNews& news, absl::Time now);
+  void ForgetSteps();
   void Restart(std::string reason, absl::Time now);
   void End(TeamStatus::State end);
 };

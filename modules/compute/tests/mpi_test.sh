@@ -80,7 +80,7 @@ done
 print(MPI.COMM_WORLD.allreduce(1), MPI.COMM_WORLD.Split_type(MPI.COMM_TYPE_SHARED).size)' | uniq -c | xargs) == "4 4 4" ]]
 walks $python "$here/../samples/walk/walk.py"
 troupe run -n 2 --quiet --output calm $python "$here/mpi/hdf5_program.py"
-DIE=1 troupe run -n 2 --rehearse $python "$here/mpi/hdf5_program.py" 2>log
+DIE=2 troupe run -n 2 --rehearse $python "$here/mpi/hdf5_program.py" 2>log
 grep -q "the rehearsal has passed" log
-grep -q "starts again from step [12]0 (restart 2)" log
+grep -q "starts again from step [12]0 (restart 3)" log
 cmp calm/field.h5 field.h5

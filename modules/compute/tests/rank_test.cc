@@ -59,7 +59,7 @@ TEST(Rehearsal, PassesOnlyIfTheStepsSaveAllThatChanges) {
   });
   const TeamStatus end = world.Run({.ranks = 3, .rehearse = true});
   EXPECT_TRUE(end.has_rehearsed);
-  EXPECT_EQ(end.restarts, 1);
+  EXPECT_EQ(end.restarts, 2);
   forgets = true;
   EXPECT_THAT(world.ErrorOf({.ranks = 3, .rehearse = true}),
               HasSubstr("at step 2, argument 2 of Save() differs after a restart from step 1"));

@@ -134,5 +134,6 @@ int main(int argc, char** argv) {
     ++step;
     if (way != "top" && (step % 10 == 0 || soon)) MPIX_Save(step);
   }
+  if (rank == 0 && way == "final") Put("result", "w", std::to_string(forgotten));
   return MPI_Finalize();
 }

@@ -133,6 +133,13 @@ a_rehearsal_finds_a_forgotten_variable() {
   says "at step 20, the memory with the id 0 differs"
 }
 
+a_rehearsal_does_not_change_the_result() {
+  calm final
+  run 0 -n 2 --output files --rehearse --save-dir steps "$program" final
+  says "the rehearsal has passed"
+  same final
+}
+
 a_program_that_stops_early_has_not_finished() {
   for way in sigwait handler; do
     start $way
@@ -150,8 +157,9 @@ a_stopped_run_is_resumed_with_its_files() {
   kill "$launcher"
   await grep -q "stops after its next saved step" "$err"
   exits 143
-  run 0 -n 2 --output files --save-dir steps --resume "$program" count
+  run 0 -n 2 --output files --save-dir steps --resume --rehearse "$program" count
   says "^begins at step [1-9]"
+  ! grep -q "^begins at step 0" "$err" || fail "the rehearsal has dropped the resumed step"
   same count
   run 0 -n 2 --output files --save-dir steps --resume "$program" count
   says "already finished"
