@@ -2,11 +2,21 @@
 
 #include <cstring>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/output/open_files.h"
 #include "troupe/compute/ranks/pieces.h"
 
 namespace troupe {
+
+RankSteps::RankSteps(ProcessHost& host, Checkpoints& checkpoints)
+    : host_(host), checkpoints_(checkpoints) {
+  // A program that starts in its output directory has no other one to watch.
+  if (host_.rank == 0 && !host_.rehearsed.empty() &&
+      !absl::StrContains(start_directory_.native(), "/.troupe/")) {
+    outside_.emplace(start_directory_);
+  }
+}
 
 void RankSteps::CheckWorld(Sum sum) {
   if (std::exchange(has_checked_world_, true)) return;
@@ -171,7 +181,17 @@ void RankSteps::Rehearse(Sum sum, uint64_t step) {
   sum(0);
   const std::string sums = RehearseMemory(step);
   WithOutput(sum, "MPIX_Save()", [&] { RehearseOutput(step); });
+  if (outside_) RehearseOutside();
   checkpoints_.GoBack(step, sums);
+}
+
+void RankSteps::RehearseOutside() const {
+  const auto name = outside_->FirstChanged(host_.welcome().may_differ);
+  if (!name) return;
+  throw RankError(absl::StrCat("the rehearsal has failed: the file ", *name,
+                               " has changed in the replay, and is not in the output directory, so "
+                               "no restart sets it back: call MPIX_Enter_output() and write there, "
+                               "or exempt it with --may-differ"));
 }
 
 void RankSteps::RehearseOutput(uint64_t step) {

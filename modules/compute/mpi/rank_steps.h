@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "troupe/compute/output/output_steps.h"
+#include "troupe/compute/output/outside_files.h"
 #include "troupe/compute/ranks/checkpoints.h"
 #include "troupe/compute/ranks/process_host.h"
 
@@ -22,7 +23,7 @@ class RankSteps {
  public:
   using Sum = int (*)(int);  // Over all ranks, and so also a barrier.
 
-  RankSteps(ProcessHost& host, Checkpoints& checkpoints) : host_(host), checkpoints_(checkpoints) {}
+  RankSteps(ProcessHost& host, Checkpoints& checkpoints);
 
   ProcessHost& host() { return host_; }
   void Protect(int id, MutableBytes memory) { memory_[id] = memory; }
@@ -45,6 +46,7 @@ class RankSteps {
   void SaveOutput(uint64_t step);
   [[noreturn]] void Rehearse(Sum sum, uint64_t step);
   void RehearseOutput(uint64_t step);
+  void RehearseOutside() const;
   std::string RehearseMemory(uint64_t step);
   uint64_t OldestNeededStep();
 
@@ -58,9 +60,10 @@ class RankSteps {
   size_t ids_at_restore_ = SIZE_MAX;
   bool has_checked_world_ = false;
   bool has_restored_ = false;
-  std::string files_;                  // The output directory, once this rank has asked for it.
-  std::optional<OutputSteps> output_;  // Only at rank 0.
-  std::string listing_;                // Of the newest step.
+  std::string files_;                    // The output directory, once this rank has asked for it.
+  std::optional<OutputSteps> output_;    // Only at rank 0.
+  std::optional<OutsideFiles> outside_;  // Only at rank 0, in the replay of a rehearsal.
+  std::string listing_;                  // Of the newest step.
 };
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <vector>
@@ -56,6 +57,12 @@ std::optional<std::string> FileOpenForWriting(const std::filesystem::path& direc
     }
   }
   return std::nullopt;
+}
+
+bool HasWriter(const std::filesystem::path& file) {
+  return std::ranges::any_of(EntriesOfProc("/proc"), [&](const std::filesystem::path& process) {
+    return std::ranges::count(WritablePathsOf(process), file.native()) > 0;
+  });
 }
 
 std::vector<std::string> OwnFilesOpenForWriting(const std::filesystem::path& directory) {

@@ -17,4 +17,7 @@ std::optional<std::string> FileOpenForWriting(const std::filesystem::path& direc
 // out its standard streams, and hidden paths, such as those in `.troupe`.
 std::vector<std::string> OwnFilesOpenForWriting(const std::filesystem::path& directory);
 
+// Returns true if a process of this machine that the user may inspect can write to the file.
+bool HasWriter(const std::filesystem::path& file);
+
 }  // namespace troupe

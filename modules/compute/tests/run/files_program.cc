@@ -68,6 +68,7 @@ void Write(int64_t step) {
   if (way != "buffer" || step % 12 == 11) Put("rows", "a", std::exchange(buffer, ""));
   if (way == "count") Put("rows", "r+", number);
   if (way == "best" && step == 7) Put("best", "w", number);
+  if (way == "outside") Put((start_directory + "/beside").c_str(), "a", number + "\n");
   if (way == "times") Put("log", "a", std::to_string(::getpid()) + "\n");
   if (way == "tidy" && step == 5) Shell("rm scratch; mkdir -m 700 private");
   if (way == "tidy" && step == 35) Shell("mv rows rows.1");

@@ -133,6 +133,17 @@ a_rehearsal_finds_a_forgotten_variable() {
   says "at step 20, the memory with the id 0 differs"
 }
 
+a_rehearsal_finds_a_file_outside_the_directory() {
+  rm -rf files died
+  mkdir files
+  run 1 -n 2 --wdir files --rehearse "$home/$program" elsewhere
+  says "the file rows has changed in the replay, and is not in the output directory"
+  run 1 -n 2 --wdir files --rehearse "$home/$program" outside
+  says "the file beside has changed in the replay"
+  # The run's own log grows there, too.
+  err=files/log run 0 -n 2 --wdir files --rehearse --may-differ beside "$home/$program" outside
+}
+
 a_rehearsal_does_not_change_the_result() {
   calm final
   run 0 -n 2 --output files --rehearse --save-dir steps "$program" final
