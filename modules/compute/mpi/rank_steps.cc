@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/output/open_files.h"
+#include "troupe/compute/output/replay.h"
 #include "troupe/compute/ranks/pieces.h"
 
 namespace troupe {
@@ -97,7 +98,7 @@ void RankSteps::WithOutput(Sum sum, const char* call, const std::function<void()
 }
 
 void RankSteps::BeginOutput() {
-  output_.emplace(dir_);
+  output_.emplace(dir_, host_.welcome().may_differ);
   if (!listing_.empty()) return output_->Restore(DecodeListing(listing_));
   host_.restored_step ? output_->BeginLate() : output_->BeginRun();
 }
@@ -134,23 +135,40 @@ void RankSteps::Save(Sum sum, uint64_t step) {
                  "a restart will fail, unless it protects each id before MPIX_Restore()");
   }
   if (checkpoints_.RehearsesAt(step)) Rehearse(sum, step);
+  // The last step before an eviction must be saved.
+  const bool may_go_back = host_.restored_step && sum(host_.ShouldSave() ? 1 : 0) == 0;
+  bool goes_back = false;
   WithOutput(sum, "MPIX_Save()", [&] {
     if (!output_) BeginOutput();
-    SaveOutput(step);
+    Listing now = output_->Look();
+    goes_back = may_go_back && GoesBackAt(step, now);
+    if (!goes_back) SaveOutput(step, std::move(now));
   });
+  if (may_go_back && sum(goes_back ? 1 : 0) > 0) checkpoints_.GoBack(step, "");
   std::vector<int> ids;
   checkpoints_.Save(step, Pieces<Input>(ids));
 }
 
-void RankSteps::SaveOutput(uint64_t step) {
+// Only a step that these ranks have saved and run through can show what a restore loses.
+bool RankSteps::GoesBackAt(uint64_t step, const Listing& now) {
+  const std::optional<uint64_t> last = checkpoints_.AwaitLastStep();
+  if (last == host_.restored_step || step <= last ||
+      !NeedsReplay(dir_, output_->listing(), now, host_.welcome().may_differ)) {
+    return false;
+  }
+  NoteGoingBack(dir_, last.value_or(0), step);
+  return true;
+}
+
+void RankSteps::SaveOutput(uint64_t step, Listing now) {
   const std::optional<uint64_t> last = checkpoints_.AwaitLastStep();
   if (step > last) {
-    listing_ = EncodeListing(output_->Save(step, OldestNeededStep()));
+    if (last && last == host_.restored_step) NoteSaving(dir_, *last, step);
+    listing_ = EncodeListing(output_->Save(std::move(now), step, OldestNeededStep()));
     return;
   }
   if (step != host_.restored_step) return;  // Checkpoints::Save() refuses the step.
-  const auto name =
-      FirstDifference(output_->listing(), output_->Look(), host_.welcome().may_differ);
+  const auto name = FirstDifference(output_->listing(), now, host_.welcome().may_differ);
   if (!name) return;
   throw RankError(absl::StrCat("it saves the restored step ", step, " again, but has changed ",
                                *name,

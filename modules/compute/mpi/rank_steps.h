@@ -43,7 +43,8 @@ class RankSteps {
   // wait. `call` is for errors.
   void WithOutput(Sum sum, const char* call, const std::function<void()>& work);
   void BeginOutput();
-  void SaveOutput(uint64_t step);
+  bool GoesBackAt(uint64_t step, const Listing& now);  // See output/replay.h.
+  void SaveOutput(uint64_t step, Listing now);
   [[noreturn]] void Rehearse(Sum sum, uint64_t step);
   void RehearseOutput(uint64_t step);
   void RehearseOutside() const;

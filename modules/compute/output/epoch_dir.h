@@ -10,6 +10,8 @@
 //     rehearsed                    the listing that --rehearse must repeat
 //     stopped                      empty; a rank has ended after a notice, maybe early
 //     unmatched/, taken            what a later epoch must write again (replay.h)
+//     went-back/10-20              empty; the epoch has gone back at step 20 to check step 10
+//     met                          empty; a replay has then saved exactly these two steps
 //
 // A rank of a dead epoch, such as one on a machine that thaws, writes only to its own `files`.
 // Rules: P7.7 in the module's README. The functions block, and throw a std::exception.

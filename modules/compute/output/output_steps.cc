@@ -44,7 +44,7 @@ void OutputSteps::BeginRun() {
 }
 
 void OutputSteps::BeginLate() {
-  SetDeadFilesAside(dir_, {});
+  SetDeadFilesAside(dir_, {}, may_differ_);
   Note(Look());
 }
 
@@ -94,13 +94,12 @@ ListedFile OutputSteps::LookAtFile(const std::string& name, const OutputFile& fi
   return sighting.file;
 }
 
-const Listing& OutputSteps::Save(uint64_t step, uint64_t oldest_needed) {
+const Listing& OutputSteps::Save(Listing now, uint64_t step, uint64_t oldest_needed) {
   CheckLinkedFiles(dir_, linked_, LinkCheck::kTimes);
   for (; !retired_.empty() && retired_.front().first <= oldest_needed; retired_.pop_front()) {
     std::filesystem::remove(dir_.run_dir() / retired_.front().second);
   }
   const uint64_t copies_before = copies_;
-  Listing now = Look();
   for (auto& [name, file] : now) {
     if (file.kind == ListedFile::Kind::kFile) Keep(name, file);
   }
@@ -192,7 +191,7 @@ void OutputSteps::Restore(Listing step) {
     if (file.kind == ListedFile::Kind::kDirectory) SetFileMode(files / name, file.mode);
   }
   WriteListing(linked_, dir_.home() / "linked");
-  SetDeadFilesAside(dir_, step);
+  SetDeadFilesAside(dir_, step, may_differ_);
   Note(std::move(step));
 }
 

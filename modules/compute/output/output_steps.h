@@ -15,6 +15,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "troupe/compute/output/epoch_dir.h"
 #include "troupe/compute/output/listing.h"
@@ -27,7 +28,8 @@ inline constexpr uint64_t kLinkedFileBytesMin = uint64_t{64} << 20;
 
 class OutputSteps {
  public:
-  explicit OutputSteps(EpochDir dir) : dir_(std::move(dir)) {}
+  OutputSteps(EpochDir dir, std::vector<std::string> may_differ)
+      : dir_(std::move(dir)), may_differ_(std::move(may_differ)) {}
 
   // Call one of these three first.
   void BeginRun();   // The epoch has restored no step, so nothing of earlier epochs counts.
@@ -38,9 +40,9 @@ class OutputSteps {
 
   // Returns what the directory has now, without sources.
   Listing Look();
-  // Makes the files durable, and returns their listing. No step before `oldest_needed` can be
-  // restored any more.
-  const Listing& Save(uint64_t step, uint64_t oldest_needed);
+  // Makes the files of a Look() durable, and returns their listing. No step before `oldest_needed`
+  // can be restored any more.
+  const Listing& Save(Listing now, uint64_t step, uint64_t oldest_needed);
   const Listing& listing() const { return listing_; }  // Of the newest save or restore.
 
  private:
@@ -61,6 +63,7 @@ class OutputSteps {
   void Note(Listing now);
 
   const EpochDir dir_;
+  const std::vector<std::string> may_differ_;
   Listing listing_;
   Listing linked_;  // See CheckLinkedFiles().
   std::map<std::string, Sighting> sightings_;

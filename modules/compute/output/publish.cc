@@ -77,13 +77,14 @@ std::string KeepBothVersions(const EpochDir& dir, const std::vector<ReplayDiffer
 
 }  // namespace
 
-void PublishOutput(const EpochDir& dir, const std::vector<std::string>& may_differ) {
+void PublishOutput(const EpochDir& dir) {
   namespace fs = std::filesystem;
   CheckLinkedFiles(dir, ReadListing(dir.home() / "linked").value_or(Listing()), LinkCheck::kBytes);
-  std::vector<ReplayDifference> differences = ReplayDifferences(dir, may_differ);
+  std::vector<ReplayDifference> differences = ReplayDifferences(dir);
   std::erase_if(differences, [&](const ReplayDifference& one) {
     return RepeatsGzipContents(one.dead_file, dir.files() / one.name);
   });
+  if (std::ranges::none_of(differences, &ReplayDifference::is_certain)) differences.clear();
   std::set<fs::path> directories = {dir.output};
   std::map<fs::path, uint32_t>
       modes;  // Of new directories, which stay writable until they are full.

@@ -38,7 +38,7 @@ void PublishOutputOf(const TeamState& team) {
                                 "write below $TROUPE_OUTPUT")));
     }
   }
-  PublishOutput(dir, team.options.may_differ);
+  PublishOutput(dir);
 }
 
 // The steps go before the copies of files that they need.

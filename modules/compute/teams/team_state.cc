@@ -166,6 +166,12 @@ void TeamState::Decide(const NodeNews& news, absl::Time now) {
 }
 
 void TeamState::OnAllGoBack(absl::Time now) {
+  if (!rehearses()) {
+    return Restart(
+        "the output has not yet shown that a restart is exact, so the team goes back by one "
+        "checkpoint, once",
+        now);
+  }
   if (rehearsed.empty()) {
     rehearsed = rehearsing;
     return Restart("the rehearsal goes back from the second checkpoint to the first", now);

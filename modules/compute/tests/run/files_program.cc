@@ -1,6 +1,7 @@
 // The MPI program of files_test.sh. It does 60 steps, saves every tenth, and writes its files in
 // the way that its argument names. With DIE_AT=STEP, rank 0 kills itself at that step, once. With
-// HOLD_AT=STEP, the ranks wait there while the file "hold" exists.
+// HOLD_AT=STEP, the ranks wait there while the file "hold" exists. With HOLD_BEFORE=STEP, they do
+// so before that step has written anything.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -20,6 +21,7 @@ namespace {
 
 std::string way, start_directory, buffer;
 int rank = 0, ranks = 0;
+int64_t first_step = 0;
 uint64_t dice = 1, forgotten = 1;
 FILE* compressor = nullptr;
 std::atomic<int> told_to_stop = 0;
@@ -35,6 +37,12 @@ void Put(const char* path, const char* mode, const std::string& text) {
 }
 void Shell(const std::string& command) {
   if (std::system(command.c_str()) != 0) std::exit(2);
+}
+
+void Hold() {
+  std::fprintf(stderr, "rank %d holds at %d\n", rank, ::getpid());
+  while (!told_to_stop && ::access((start_directory + "/hold").c_str(), F_OK) == 0)
+    ::usleep(10'000);
 }
 
 void SetUp() {
@@ -69,6 +77,14 @@ void Write(int64_t step) {
   if (way == "count") Put("rows", "r+", number);
   if (way == "best" && step == 7) Put("best", "w", number);
   if (way == "outside") Put((start_directory + "/beside").c_str(), "a", number + "\n");
+  if (way.starts_with("snapshots")) {
+    Put(("snap" + number).c_str(), "w", std::to_string(way == "snapshots" ? dice : forgotten));
+  }
+  // As in HDF5, the header of a new file is right only once the file is complete.
+  if (way == "snapshots" && step % 10 == 1)
+    Put(("part" + std::to_string(step / 10)).c_str(), "w", "open, data");
+  if (way == "snapshots" && step % 10 == 9)
+    Put(("part" + std::to_string(step / 10)).c_str(), "r+", "done");
   if (way == "times") Put("log", "a", std::to_string(::getpid()) + "\n");
   if (way == "tidy" && step == 5) Shell("rm scratch; mkdir -m 700 private");
   if (way == "tidy" && step == 35) Shell("mv rows rows.1");
@@ -77,17 +93,17 @@ void Write(int64_t step) {
 
 // Returns false if the program stops early.
 bool Step(int64_t step) {
+  if (step == NumberIn("HOLD_BEFORE")) Hold();
   if (rank == 0) Write(step);
   if (rank == ranks - 1) Put("latest", "w", "step " + std::to_string(step));
   if (way == "top" && step % 10 == 0) MPIX_Save(step);
+  if (way == "clock" && step % 10 == 3 && step != first_step) MPIX_Save(step);
   if (rank == 0 && step == NumberIn("DIE_AT") &&
       ::mkdir((start_directory + "/died").c_str(), 0700) == 0) {
     std::raise(SIGKILL);
   }
   if (step == NumberIn("HOLD_AT")) {
-    std::fprintf(stderr, "rank %d holds at %d\n", rank, ::getpid());
-    while (!told_to_stop && ::access((start_directory + "/hold").c_str(), F_OK) == 0)
-      ::usleep(10'000);
+    Hold();
     if (rank == ranks - 1) Put("latest", "w", "step " + std::to_string(step));
   }
   dice = dice * 6364136223846793005u + 1;
@@ -127,13 +143,14 @@ int main(int argc, char** argv) {
   int64_t step = 0;
   MPIX_Protect(0, &dice, sizeof dice);
   MPIX_Restore(&step);
+  first_step = step;
   if (rank == 0) std::fprintf(stderr, "begins at step %d\n", static_cast<int>(step));
   if (rank == 0 && way == "header") Put("rows", "a", "a header\n");
   while (step < 60 && Step(step)) {
     int soon = 0;
     MPIX_Should_save(&soon);
     ++step;
-    if (way != "top" && (step % 10 == 0 || soon)) MPIX_Save(step);
+    if (way != "top" && way != "clock" && (step % 10 == 0 || soon)) MPIX_Save(step);
   }
   if (rank == 0 && way == "final") Put("result", "w", std::to_string(forgotten));
   return MPI_Finalize();

@@ -46,6 +46,7 @@ a_restart_gives_the_files_of_an_undisturbed_run() {
   for way in best pipe count large; do
     killed 0 $way
     same $way
+    ! grep -q "goes back" "$err" || fail "$way has lost more work than it had to"
   done
 }
 
@@ -85,6 +86,36 @@ a_replay_that_differs_ends_with_an_error_and_both_versions() {
   done
   killed 1 top
   says "saves the restored step [23]0 again, but has changed"
+}
+
+# idle WAY HOLD STEP: the ranks are killed when STEP is saved, and have written nothing since.
+idle() {
+  calm "$1"
+  touch hold
+  : >"$err"
+  env "$2=$3" "$troupe" run -n 2 --output files --kill-after-step "$3" "$program" "$1" >"$out" 2>"$err" &
+  launcher=$!
+  await grep -q "^begins at step $3" "$err"
+}
+
+a_restart_with_nothing_to_compare_is_checked_later() {
+  idle clock HOLD_AT 23
+  exits 1
+  says "other bytes than before it: rows from byte"
+  idle variable HOLD_BEFORE 20
+  exits 1
+  says "other bytes than before it: rows from byte"
+  idle good HOLD_BEFORE 20
+  exits 0
+  (($(grep -c "goes back by one checkpoint" "$err") == 1)) || fail "it has not gone back once"
+  same good
+}
+
+files_that_are_written_once_are_compared() {
+  killed 1 snapshots-variable
+  says "other bytes than before it: snap[0-9]+ from byte"
+  killed 0 snapshots
+  same snapshots
 }
 
 a_compressor_may_close_its_stream_after_the_kill() {
