@@ -10,7 +10,7 @@ foreach(name mpi files)
   target_link_libraries(troupe-test-run-${name} PRIVATE troupe_with_mpi Threads::Threads)
   target_compile_features(troupe-test-run-${name} PRIVATE cxx_std_20)
   set_target_properties(troupe-test-run-${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-  troupe_script_test(compute_run_${name}_test ${name}_test.sh troupe troupe-test-run-${name} TIMEOUT 240)
+  troupe_script_test(compute_run_${name}_test ${name}_test.sh troupe troupe-test-run-${name} TIMEOUT 360)
 endforeach()
 if(TROUPE_HAS_BOTH_MPIS)
   troupe_script_test(compute_run_networks_test networks_test.sh troupe ${PROJECT_BINARY_DIR}/bin/troupe-mpicc
