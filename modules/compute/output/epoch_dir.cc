@@ -84,6 +84,7 @@ std::vector<std::string> NamesBelow(const std::filesystem::path& directory) {
     if (entry.path().filename().native().starts_with(".nfs")) continue;
     names.push_back(entry.path().native().substr(prefix));
   }
+  std::ranges::sort(names);
   return names;
 }
 

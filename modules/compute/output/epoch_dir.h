@@ -45,8 +45,8 @@ struct EpochDir {
   uint32_t epoch = 0;
 };
 
-// Returns the names of all that is below `directory`, each directory before its contents. Does not
-// follow links. Returns nothing if there is no such directory.
+// Returns the names of all that is below `directory`, sorted, so each directory comes before its
+// contents. Does not follow links. Returns nothing if there is no such directory.
 std::vector<std::string> NamesBelow(const std::filesystem::path& directory);
 
 }  // namespace troupe

@@ -2,8 +2,6 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/output/replay.h"
 #include "troupe/compute/rank_data.h"
@@ -57,10 +55,8 @@ void OutputSteps::Note(Listing now) {
 Listing OutputSteps::Look() {
   Listing now;
   const std::filesystem::path files = dir_.files();
-  std::vector<std::string> names = NamesBelow(files);
-  std::ranges::sort(names);
   std::map<std::pair<dev_t, ino_t>, std::string> first_names;
-  for (const std::string& name : names) {
+  for (const std::string& name : NamesBelow(files)) {
     const auto status = std::filesystem::symlink_status(files / name);
     if (std::filesystem::is_regular_file(status)) {
       const OutputFile file(files / name, O_RDONLY);

@@ -4,6 +4,7 @@
 #include <zlib.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <memory>
 #include <set>
@@ -60,6 +61,15 @@ bool RepeatsGzipContents(const std::filesystem::path& dead, const std::filesyste
   }
 }
 
+void WarnOfDoubt(const ReplayDifference& doubt) {
+  const std::string text =
+      absl::StrCat("the new file ", doubt.name,
+                   " differs from its version before the restart, and the run could not check why. "
+                   "Either the ranks were still writing it, or the checkpoint lacks something, "
+                   "which --rehearse helps to find");
+  std::fprintf(stderr, "troupe: %s\n", text.c_str());
+}
+
 std::string KeepBothVersions(const EpochDir& dir, const std::vector<ReplayDifference>& all) {
   std::string text;
   std::set<std::string> names;
@@ -84,7 +94,10 @@ void PublishOutput(const EpochDir& dir) {
   std::erase_if(differences, [&](const ReplayDifference& one) {
     return RepeatsGzipContents(one.dead_file, dir.files() / one.name);
   });
-  if (std::ranges::none_of(differences, &ReplayDifference::is_certain)) differences.clear();
+  if (std::ranges::none_of(differences, &ReplayDifference::is_certain)) {
+    if (!differences.empty() && !HasComparedNewFiles(dir)) WarnOfDoubt(differences.front());
+    differences.clear();
+  }
   std::set<fs::path> directories = {dir.output};
   std::map<fs::path, uint32_t>
       modes;  // Of new directories, which stay writable until they are full.

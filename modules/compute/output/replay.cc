@@ -154,6 +154,12 @@ void NoteSaving(const EpochDir& dir, uint64_t from_step, uint64_t to_step) {
   }
 }
 
+bool HasComparedNewFiles(const EpochDir& dir) {
+  return std::ranges::any_of(dir.Earlier(), [](const std::filesystem::path& home) {
+    return std::filesystem::exists(home / "met");
+  });
+}
+
 std::vector<ReplayDifference> ReplayDifferences(const EpochDir& dir) {
   const Listing last = ReadListing(dir.home() / "listing").value_or(Listing());
   std::vector<ReplayDifference> differences;

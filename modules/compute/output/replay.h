@@ -37,6 +37,9 @@ bool NeedsReplay(const EpochDir& dir, const Listing& before, const Listing& now,
 void NoteGoingBack(const EpochDir& dir, uint64_t from_step, uint64_t to_step);
 void NoteSaving(const EpochDir& dir, uint64_t from_step, uint64_t to_step);
 
+// Returns true if an epoch has gone back, and its replay has then saved the same step.
+bool HasComparedNewFiles(const EpochDir& dir);
+
 struct ReplayDifference {
   std::string name;
   uint64_t offset = 0;

@@ -116,6 +116,11 @@ files_that_are_written_once_are_compared() {
   says "other bytes than before it: snap[0-9]+ from byte"
   killed 0 snapshots
   same snapshots
+  ! grep -q "could not check" "$err" || fail "a warning remains after the check"
+  calm snapshots
+  DIE_AT=57 run 0 -n 2 --output files "$program" snapshots
+  says "the new file part5 differs .* could not check why"
+  same snapshots
 }
 
 a_compressor_may_close_its_stream_after_the_kill() {
