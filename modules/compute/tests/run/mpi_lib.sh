@@ -20,5 +20,7 @@ start() {
 finish() {
   rm hold
   wait "$launcher" || fail "exit code $?"
+  # Ranks that move just as they end print their result again, and the launcher says so.
+  if grep -q "ranks return to a machine" "$err"; then uniq "$out" >result && mv result "$out"; fi
   prints "$expected"
 }
