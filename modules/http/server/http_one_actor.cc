@@ -54,9 +54,13 @@ void ReadPatchBody(const std::string& body, AskedActor& asked) {
   asked.patch_json = root["patch"].Spelling();
 }
 
-HttpReply NoSuchActor(const std::string& name) {
-  HttpReply reply = Problem(404, WhyNoActor(name));
-  reply.body = Json::Raw(reply.body).Add({{"exists", false}}).text();
+HttpReply NoSuchActor(const AskedActor& asked) {
+  HttpReply reply = Problem(404, WhyNoActor(asked.name));
+  reply.body = Json::Raw(reply.body)
+                   .Add({{"exists", false},
+                         {"actor", asked.name},
+                         {"shard", ShardOf(asked.actor, *asked.map)}})
+                   .text();
   return reply;
 }
 
@@ -82,7 +86,7 @@ Task<HttpReply> AnswerAbout(Host& host, JsonCalls& calls, AskedActor asked) {
   if (asked.entries) {
     auto listing = ShowMap(calls, schema, asked.actor, *asked.entries, asked.options);
     const ShownMapPage page = co_await listing;
-    if (!page.actor_exists) co_return NoSuchActor(asked.name);
+    if (!page.actor_exists) co_return NoSuchActor(asked);
     HttpReply reply;
     reply.body = Json::Object({{"entries", page.entries}, {"next", page.next}}).text();
     co_return reply;
@@ -91,7 +95,7 @@ Task<HttpReply> AnswerAbout(Host& host, JsonCalls& calls, AskedActor asked) {
   reading.id.reset();
   auto showing = ShowActor(calls, schema, asked.actor, reading);
   const ShownActor shown = co_await showing;
-  if (!shown.exists) co_return NoSuchActor(asked.name);
+  if (!shown.exists) co_return NoSuchActor(asked);
   if (asked.patch_json.empty()) co_return WithItsPlace(asked, shown);
 
   if (asked.patch.version != shown.version) Throw(StateHasChanged(asked.name));
