@@ -151,7 +151,8 @@ TEST_F(DeadCompensationsTest, ATerminationLeavesOnlyWhatIsDueAndHasNotRun) {
   statuses_["refund"] = 503;
   Book();
   Do(At().CancelWorkflow("1", true));
-  EXPECT_EQ(DeadLetters().entries.at(0).trouble, "its workflow was terminated");
+  EXPECT_EQ(DeadLetters().entries.at(0).trouble,
+            "its workflow was terminated; the last answer was: no");
   statuses_.clear();
   EXPECT_EQ(Retry(), 2u);
   EXPECT_THAT(ledger_, ::testing::UnorderedElementsAre("has run", "refund", "due"));
@@ -199,8 +200,9 @@ TEST(RecordedRequest, HidesSecretsInEachKindOfBody) {
     return workflows::RecordedRequest{request}.Show();
   };
   EXPECT_EQ(show(""), "GET /bot<secret>/send");
-  EXPECT_EQ(show(R"([{"note": "a \"key\": 1", "apiKey" : "x,\"}", "cents": 5}])"),
-            R"(POST /bot<secret>/send [{"note": "a \"key\": 1", "apiKey" :<secret>, "cents": 5}])");
+  EXPECT_EQ(
+      show(R"([{"note": "a \"key\": 1", "apiKey" : "x,\"}", "cents": 5}])"),
+      R"(POST /bot<secret>/send [{"note": "a \"key\": 1", "apiKey" :"<secret>", "cents": 5}])");
   EXPECT_THAT(show("cents=5&password=abc", "application/x-www-form-urlencoded"),
               HasSubstr(" cents=5&password=<secret>"));
   EXPECT_THAT(show("<a><password>abc</password></a>", "text/xml"), Not(HasSubstr("abc")));
