@@ -92,3 +92,5 @@ for i in 4 5; do behind supervise "$i" --join 127.0.0.1:7104,127.0.0.1:7105 --ex
 until_true says '"healthy":true,"nodes_up":2' status --json
 troupe restore backup --release-as-service
 troupe files get large - | cmp - large
+# The nodes outlive their supervisors, and would write into the directory while it is deleted.
+mapfile -t -O "${#pids[@]}" pids < <(cat n?.pid)
