@@ -86,7 +86,7 @@ constexpr const char* kCommands = R"(
                            the parameters, and - reads it from the standard input. Prints the results
   schema [TYPE]            lists the actor types, or shows the methods and the state of one type
   state TYPE/KEY           shows the state that an actor keeps, as JSON
-  show TYPE/KEY            shows all that an actor has: its state, maps, reminders, workflows, dead
+  show TYPE/KEY            shows all that an actor has: its state, maps, reminders, waiting work, dead
                            letters and patches. --map NAME lists the entries of one map
   patch TYPE/KEY JSON      changes fields of a state: `troupe patch Wallet/ann '{"cents": 500}'`.
                            Only shows the change, unless --version and --reason are given
