@@ -57,9 +57,9 @@ void ReadPatchBody(const std::string& body, AskedActor& asked) {
 HttpReply NoSuchActor(const AskedActor& asked) {
   HttpReply reply = Problem(404, WhyNoActor(asked.name));
   reply.body = Json::Raw(reply.body)
-                   .Add({{"exists", false},
-                         {"actor", asked.name},
-                         {"shard", ShardOf(asked.actor, *asked.map)}})
+                   .Add({{"actor", asked.name},
+                         {"shard", ShardOf(asked.actor, *asked.map)},
+                         {"exists", false}})
                    .text();
   return reply;
 }
