@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/observer_tokens.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/type_table.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -56,7 +57,7 @@ ObserverRights::ObserverRights(const ClientIdentity& client,
     size_t bytes = 0;  // Several entries may point at the same bytes.
     for (const auto token : list) {
       bytes += token.size();
-      KJ_REQUIRE(bytes <= kObserverTokenBytesMax, "the tokens are too large");
+      if (bytes > kObserverTokenBytesMax) Throw(Failed("the tokens are too large"));
       const std::string text(token.asChars().begin(), token.size());
       credentials_.push_back(client.Complete(CallMetadata().With(kAuthorization, text)));
     }
