@@ -252,8 +252,8 @@ TEST_P(IndexTest, FindsActorsInTheirOrderWithinBounds) {
   Set("a", "roma", true, 256);
   Set("done", "roma", false, 1);
   Set("other", "rom", true, 1);
-  const auto find = [&](IndexRange<int64_t> range) {
-    return Keys(Errands().ByShopAndOpen("roma", true, std::move(range)));
+  const auto find = [&](const IndexRange<int64_t>& range) {
+    return Keys(Errands().ByShopAndOpen("roma", true, range));
   };
   EXPECT_THAT(find({}), ElementsAre("d", "c", "a", "b"));
   EXPECT_THAT(find({.descending = true, .limit = 3}), ElementsAre("b", "a", "c"));
