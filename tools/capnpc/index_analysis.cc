@@ -21,6 +21,15 @@ bool IsNameOfIndex(const std::string& name) {
          name != "indexes";
 }
 
+// Returns null if there is none.
+const char* FaultOfIndexedFields(const std::vector<std::string>& by,
+                                 const std::vector<std::string>& order) {
+  if (by.empty() && order.empty()) return "needs `by`, `order`, or both";
+  if (order.size() > 1) return "can have only one field as its `order`";
+  if (std::set(by.begin(), by.end()).size() < by.size()) return "names a field twice";
+  return nullptr;
+}
+
 }  // namespace
 
 bool Analysis::CanBeIndexed(const UsedType& used, IndexedAs as) const {
@@ -74,9 +83,7 @@ void Analysis::AddIndexes(Node actor, Node state, Interface& out) {
                           : DefaultNameOfIndex(options.getBy().cStr(), options.getOrder().cStr());
     const std::vector<std::string> by = NamesOfIndexedFields(options.getBy().cStr());
     const std::vector<std::string> order = NamesOfIndexedFields(options.getOrder().cStr());
-    if (by.empty() && order.empty()) return complain("needs `by`, `order`, or both");
-    if (order.size() > 1) return complain("can have only one field as its `order`");
-    if (std::set(by.begin(), by.end()).size() < by.size()) return complain("names a field twice");
+    if (const char* fault = FaultOfIndexedFields(by, order)) return complain(fault);
     if (!definitions.emplace(by, order).second) return complain("declares " + name + " twice");
     if (!IsNameOfIndex(name))
       return complain("cannot have the name \"" + name + "\": choose one such as \"byCity\"");
