@@ -140,10 +140,10 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     while (auto note = ReceiveNote(pmi_->socket())) {
       if (note->head.kind == NoteHead::kInit) {
         uses_mpi_ = true;
-        has_left_ = false;
+        has_finalized_ = false;
         Post([](RankEvents& to, uint32_t) { to.OnUsesMpi(); });
       } else if (note->head.kind == NoteHead::kFinalize) {
-        has_left_ = !setup_.code.function;
+        has_finalized_ = true;
       } else if (note->head.kind == NoteHead::kAbort) {
         OnAbort(*note);
       } else if (note->head.kind == NoteHead::kFence) {
@@ -198,7 +198,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     } else if (report == RankReport::kFinished) {
       // The rank has finished only when its process has, because that may still write files.
       result_ = text;
-      has_left_ = true;
+      has_returned_ = true;
     } else {
       TellNode(report, text);
     }
@@ -226,13 +226,17 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     Post([fault = std::move(fault)](RankEvents& to, uint32_t) { to.OnFault(fault); });
   }
 
+  // Whether the other ranks need it no more. The notes of the rank and of the PMI server come by
+  // two sockets, so neither may overrule the other.
+  bool HasLeft() const { return setup_.code.function ? has_returned_ : has_finalized_; }
+
   // A wrapper may exit with any code. If its rank has vanished without a word, that was killed. But
   // after MPI_Finalize() it may also have called _exit(), and would do so after each restart.
   int StatusOfRank(int status) {
     if (!wrapped_pid_ || abort_ || !WIFEXITED(status)) return status;
     // A shell tells the truth, and so does an MPI that ends the rank for a fatal error.
-    if (!has_left_ && WEXITSTATUS(status) != 0) return status;
-    if (!has_left_ || !stack_.empty()) return W_EXITCODE(0, signal_);
+    if (!HasLeft() && WEXITSTATUS(status) != 0) return status;
+    if (!HasLeft() || !stack_.empty()) return W_EXITCODE(0, signal_);
     if (!WasKilled(status)) {
       const std::string why = WithRank(
           "its wrapper hides whether it was killed after MPI_Finalize(), or called _exit(); check "
@@ -250,7 +254,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     if (has_notice_) welcome_.dir.MarkStopped();
     if (abort_) return OnError(why, code);
     if (WasKilled(status)) {
-      if (has_left_) why += " after MPI_Finalize(), but may have had results to write";
+      if (HasLeft()) why += " after MPI_Finalize(), but may have had results to write";
       if (code != 128 + SIGKILL) return OnKilled(why);
       // The kernel kills a rank that takes too much memory, and would do so after each restart.
       thread_.Wait(host_.timer().afterDelay(kTimeToDieWithRank));
@@ -259,12 +263,12 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     }
     if (WIFSIGNALED(status) || IsCodeOfCrash(code)) {
       why += stack_;
-      if (!has_left_) return OnFault({why, code, setup_.rank});
+      if (!HasLeft()) return OnFault({why, code, setup_.rank});
       // The work is done, and other ranks may still be writing its results.
       std::fprintf(stderr, "troupe: after MPI_Finalize(), %s\n", why.c_str());
     }
     const bool is_needed = uses_mpi_ || setup_.code.function;
-    if (has_left_ || (code == 0 && !is_needed)) return OnFinished(why, code);
+    if (HasLeft() || (code == 0 && !is_needed)) return OnFinished(why, code);
     OnError(uses_mpi_ && !setup_.code.function ? why + " before MPI_Finalize()" : why, code);
   }
   static bool IsCodeOfCrash(int code) {
@@ -296,7 +300,8 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   std::deque<Note> unsent_;
   bool has_joined_ = false;  // The process uses the channel.
   bool uses_mpi_ = false;
-  bool has_left_ = false;  // The other ranks need it no more.
+  bool has_finalized_ = false;  // As the PMI server says.
+  bool has_returned_ = false;   // From its function, as the rank itself says.
   bool has_notice_ = false;
   int looks_at_stopped_ = 0;
   std::optional<uint64_t> wrapped_pid_;  // Of a rank behind a wrapper, until it exits.

@@ -66,6 +66,12 @@ void Crash(troupe::Rank& me) {
   MPI_Barrier(MPI_COMM_WORLD);
 }
 
+// The node sleeps through the end of its rank, and then finds all news of that end at once.
+void Unwatched(troupe::Rank&) {
+  ::kill(::getppid(), SIGSTOP);
+  std::atexit([] { ::kill(::getppid(), SIGCONT); });
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -73,6 +79,7 @@ int main(int argc, char** argv) {
       .Team("count", Count)
       .Team("echo", Echo)
       .Team("crash", Crash)
+      .Team("unwatched", Unwatched)
       .Team("throw", [](troupe::Rank&) { throw std::runtime_error("out of luck"); })
       .Team("flood",
             [](troupe::Rank& me) {

@@ -33,6 +33,10 @@ forwards_output_and_arguments() {
   [[ ! -s $err ]] || fail "not quiet"
 }
 
+ends_well_though_its_node_is_late() {
+  run 0 -n 1 --team unwatched "$program"
+}
+
 survives_planned_kills() {
   run 0 -n 5 --kill-after-step 10 --kill-after 0s "$program" never 2
   prints "the sum is right"
