@@ -132,6 +132,24 @@ size_t KeptState::UsedStateBytes() {
 
 // ---- Turns
 
+namespace {
+
+// Below this format level, a node of 1.0.0-rc.1 may replay the run, and would take its id from the
+// call and not from the journal.
+constexpr uint32_t kLevelOfFreshRunIds = 2;
+
+// Returns true if a client has chosen the call's id, and so could use it again once the shard has
+// forgotten the answer. Not so if the run passes an idempotency key on to durable actors, which
+// must recognize its calls by their ids (KeyOfEffects() in call_origins.cc). Their runs get the
+// fresh ids instead.
+bool NeedsFreshRunId(const CallId& id, const ClusterState& map, ShardId shard) {
+  if (const auto* by = std::get_if<ActorCall>(&id)) return by->key && map.IsDurable(shard);
+  if (map.format_level < kLevelOfFreshRunIds) return false;
+  return !HasKey(id) || map.IsDurable(shard) || !map.IsOnDisk();
+}
+
+}  // namespace
+
 // For the turn of a call. The actor's own turns begin with a frame.
 TurnFrame& KeptState::MakeFrame() {
   if (turn->call.get() == nullptr)  // The activation has stopped, so nothing leaves this turn.
@@ -139,7 +157,15 @@ TurnFrame& KeptState::MakeFrame() {
   const CallHeader& call = turn->call->header();
   // The turn may now have effects, so its caller's journal must have a direct call as a step (C12).
   if (!IsLetter(call.id)) turn->call->Keep();
-  turn->frame = std::make_unique<TurnFrame>(self_.id, InboundId(call), call.chain);
+  // The high half of a run's id names its call, and the low half may be fresh (C26). The time keeps
+  // apart the runs of a cluster that has started again from nothing, or from a backup.
+  Id128 id = InboundId(call);
+  if (turn->is_replay) {
+    if (turn->journal != nullptr && turn->journal->run().hi == id.hi) id = turn->journal->run();
+  } else if (NeedsFreshRunId(call.id, self_.worker.map(), self_.shard.id())) {
+    id.lo = OwnTurnId().lo ^ static_cast<uint64_t>(absl::ToUnixNanos(self_.worker.WallNow()));
+  }
+  turn->frame = std::make_unique<TurnFrame>(self_.id, id, call.chain);
   if (call.by_actor) {
     turn->frame->relay = Congestion::kUnknownMethod;
   } else if (const auto* by = std::get_if<ActorCall>(&call.id)) {
@@ -235,6 +261,9 @@ void KeptState::NoteBegunTurn(const InboundCall* call) {
     note->deadline = call->deadline();
     // The channel log keeps a letter until it has run, but nothing keeps the call of a client.
     letter ? note->header.chain.clear() : turn->journal->KeepParams(call->params());
+    // Only its steps store the id of a run, so a letter's run with a fresh id needs at least one.
+    if (letter && std::get<ActorCall>(call->header().id).key)
+      turn->journal->RecallOrNote(turn->journal->run(), 0);
   }
   begun = std::move(note);
   MarkDirty();

@@ -35,8 +35,7 @@ InboundCall* RunMonitor::CallOfRun() const {
 Id128 RunMonitor::IdOfRun() const {
   if (const Journal* journal = JournalOfRun()) return journal->run();
   if (replay_.pending()) return InboundId(kept_.begun->header);
-  const InboundCall* const call = CallOfRun();
-  return call != nullptr ? InboundId(call->header()) : kept_.Frame().inbound;
+  return kept_.Frame().inbound;
 }
 
 std::string RunMonitor::NameOfRun() const {

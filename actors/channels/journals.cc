@@ -28,8 +28,9 @@ std::shared_ptr<Journal> Journals::Find(ActorView actor) const {
 
 const Journal* Journals::FindWithEffects(const Letter& letter) const {
   const Journal* const journal = Find(letter.target()).get();
-  const bool found =
-      journal != nullptr && journal->has_effects() && journal->run_ == InboundId(HeaderOf(letter));
+  // Only the high half of a run's id always follows from its call (C26).
+  const bool found = journal != nullptr && journal->has_effects() &&
+                     journal->run_.hi == InboundId(HeaderOf(letter)).hi;
   return found ? journal : nullptr;
 }
 

@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/module_context.h"
-#include "troupe/actors/names/child_key.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/fetch/web_url.h"
@@ -29,20 +28,18 @@ OutsideRequest ForJournal(const WebRequest& request) {
           .has_effect = HasEffect(request)};
 }
 
-// Throws FAILED if the request needs a key, and the calling code has none that would be the same
-// whenever it runs again.
-void AddKey(const ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
-  if (!FindHeader(request.headers, kIdempotencyKeyHeader).empty()) return;
-  if (const auto id = ModuleContext::Of(context).TakeEffectId(outside.target))
-    return (void)request.headers.emplace_back(kIdempotencyKeyHeader, id->ToString());
-  const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
-  // An actor's code that is not replayed gets a better error from Request().
-  if (!outside.has_effect || is_idempotent || !IsChildKey(context.id().key)) return;
-  Throw(
-      Failed(absl::StrCat("Fetch(): this ", outside.target,
-                          " needs a header Idempotency-Key that names the work, such as the number "
-                          "of an order, because in a child troupe has no idempotency key that "
-                          "would be the same in a retry")));
+bool HasKey(const WebRequest& request) {
+  return !FindHeader(request.headers, kIdempotencyKeyHeader).empty();
+}
+
+// Code without a journal has no key of troupe's that would be the same whenever it runs again.
+void RequireSafeToRepeat(const WebRequest& request) {
+  if (HasKey(request) || request.method == "PUT" || request.method == "DELETE") return;
+  Throw(Failed(absl::StrCat(
+      "Fetch(): this ", TargetOf(request),
+      " needs a header Idempotency-Key that names the work, such as the number of an order, "
+      "because a pool or a child cannot tell a retry from a new call. If it changes nothing, set "
+      "read_only instead")));
 }
 
 kj::Promise<Payload> Send(const ActorContext& context, WebRequest request,
@@ -50,6 +47,7 @@ kj::Promise<Payload> Send(const ActorContext& context, WebRequest request,
   ModuleContext::Effect effect = ModuleContext::Of(context).BeginEffect("Fetch()");
   WebSending sending{.policy = policy.value_or(RetryPolicy()),
                      .may_be_repeated = !before.is_known && HasEffect(request)};
+  if (sending.may_be_repeated) RequireSafeToRepeat(request);
   if (policy || effect.should_persist) sending.patience = sending.policy.give_up_after;
   if (before.at) sending.earlier = {.may_have_left = true, .first = *before.at};
   auto send = [&host = ModuleContext::Of(context).node().host, request = std::move(request),
@@ -64,7 +62,10 @@ kj::Promise<Payload> Send(const ActorContext& context, WebRequest request,
 Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request,
                       std::optional<RetryPolicy> policy) {
   const OutsideRequest outside = ForJournal(request);
-  AddKey(context, outside, request);
+  if (!HasKey(request)) {
+    if (const auto id = ModuleContext::Of(context).TakeEffectId(outside.target))
+      request.headers.emplace_back(kIdempotencyKeyHeader, id->ToString());
+  }
   auto send = [&context, request = std::move(request), policy](SentBefore before) {
     return Send(context, request, policy, before);
   };

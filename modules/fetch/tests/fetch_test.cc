@@ -10,6 +10,7 @@
 #include "simulated_web.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/membership/map/format_level.h"
 #include "troupe/patterns/child_objects.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/runtime/service_budget.h"
@@ -170,6 +171,83 @@ TEST_P(FetchTest, AnOrderIsChargedOnceThoughNodesDieAndTheServiceFails) {
   EXPECT_EQ(paid, static_cast<uint64_t>(orders));
 }
 
+// The puppet "payer" sends the request. The others get there in the way that their keys name.
+class ReusedIdTest : public FetchTest {
+ protected:
+  static constexpr absl::Duration kKeysLast = absl::Seconds(10);
+
+  void BeginWithPuppets(bool durable, bool durable_payer) {
+    strings_.task = [this](ActorContext& context) -> Task<void> {
+      if (context.key() == "calls") return context.Get<Puppet>("payer").Act();
+      if (context.key() == "kiosk") return BuyFrom(context);
+      return till_.Charge(context);
+    };
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); },
+                                {.durable = durable, .idempotency_ttl = kKeysLast});
+    registry_.Host<KioskActor>({.durable = durable_payer});
+    BeginWithHostedTypes();
+    till_.request = {.url = url_, .body = "order"};
+  }
+  Task<void> BuyFrom(ActorContext& context) {
+    auto bought = context.Get<Kiosk>("shop").Buy("order", url_);
+    co_await bought;
+  }
+  Task<void> Act(const std::string& puppet) {
+    const auto ref = client_->Get<Puppet>(puppet, {.deadline = absl::Seconds(10)});
+    return ref.WithIdempotencyKey("always the same")->Act();
+  }
+  // Calls each puppet, again as a retry, and again when the key has expired.
+  void ExpectTwoChargesFrom(const std::vector<std::string>& puppets) {
+    int charges = 0;
+    for (int round = 0; round < 2; ++round) {
+      if (round > 0) cluster_->Run(kKeysLast + absl::Seconds(75));
+      for (const std::string& puppet : puppets) {
+        cluster_->Await(Act(puppet));
+        cluster_->Await(Act(puppet));
+        EXPECT_EQ(cashier_->charged["order"], ++charges) << puppet << " in round " << round;
+        charges = cashier_->charged["order"];
+      }
+    }
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, ReusedIdTest, ::testing::Range<uint64_t>(1, 3));
+
+TEST_P(ReusedIdTest, AnExpiredKeyThatComesAgainPaysAgain) {
+  BeginWithPuppets(/*durable=*/false, /*durable_payer=*/false);
+  ExpectTwoChargesFrom({"payer", "calls"});
+}
+
+TEST_P(ReusedIdTest, ADurableActorPaysAgainForAMemoryOnlyCaller) {
+  BeginWithPuppets(/*durable=*/false, /*durable_payer=*/true);
+  ExpectTwoChargesFrom({"kiosk"});
+}
+
+TEST_P(ReusedIdTest, AReplayKeepsTheKeyOfItsRun) {
+  BeginWithPuppets(/*durable=*/true, /*durable_payer=*/true);
+  cashier_->work = 1 * kj::SECONDS;
+  std::vector<Task<void>> calls;
+  for (int i = 0; i < 12; ++i) calls.push_back(Act(absl::StrCat("payer ", i)));
+  cluster_->Run(absl::Milliseconds(500));
+  const int before = cashier_->requests;
+  cluster_->Kill("b");
+  cluster_->Run(absl::Milliseconds(400));
+  for (Task<void>& call : calls) cluster_->Await(std::move(call));
+  EXPECT_EQ(before, 12);
+  EXPECT_EQ(cashier_->charged["order"], 12);
+}
+
+// A node of 1.0.0-rc.1 takes the id of a replay from its call, so the run must have that id.
+TEST_P(ReusedIdTest, AtFormatLevel1TheKeyFollowsFromTheCall) {
+  const PretendedFormatLevel level(1);
+  BeginWithPuppets(/*durable=*/false, /*durable_payer=*/false);
+  cluster_->Await(Act("payer"));
+  const int requests = cashier_->requests;
+  cluster_->Run(kKeysLast + absl::Seconds(75));
+  cluster_->Await(Act("payer"));
+  EXPECT_GT(cashier_->requests, requests);
+  EXPECT_EQ(cashier_->receipts.size(), 1u);
+}
+
 TEST_P(FetchTest, AMethodThatAFailoverReplaysGetsItsEarlierAnswers) {
   int paid = 0;
   BeginAndTell([&](ActorContext& context) -> Task<void> {
@@ -284,18 +362,14 @@ TEST_P(FetchTest, AGetNeedsNoKey) {
   for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
 }
 
-TEST_P(FetchTest, ACallToAPoolIsChargedOnceThoughItRunsAgain) {
+TEST_P(FetchTest, APostOfAPoolNeedsAKeyOfItsOwn) {
   BeginWithTill();
-  cashier_->work = 1 * kj::SECONDS;
-  std::vector<kj::Promise<void>> calls;
-  for (int i = 0; i < 12; ++i) {
-    calls.push_back(client_->Pool<Hand>().Touch("").AsPromise().eagerlyEvaluate(nullptr));
-  }
-  cluster_->Run(absl::Milliseconds(500));
-  cluster_->Kill("b");
-  for (auto& call : calls) cluster_->Await(call.then([] { return 0; }));
-  EXPECT_GT(cashier_->requests, 12);
-  EXPECT_EQ(cashier_->charged["order"], 12);
+  cluster_->Await(client_->Pool<Hand>().Touch(""));
+  EXPECT_EQ(cashier_->requests, 0);
+  EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("needs a header Idempotency-Key")));
+  till_.request.headers = {{"idempotency-key", "order 17"}};
+  for (int i = 0; i < 2; ++i) cluster_->Await(client_->Pool<Hand>().Touch(""));
+  EXPECT_EQ(cashier_->charged["order"], 1);
 }
 
 TEST_P(FetchTest, AReplayWaitsWhileTheServiceIsStillWorking) {

@@ -45,7 +45,6 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   void Begin(kj::Own<InboundCall> call) {
     const bool is_first = !std::exchange(code_, pool_.CodeFor(type_, *call));
     const UserCode::Scope scope(code_);
-    fetched_.clear();
     mailbox_.Deliver(kj::mv(call));
     if (!is_first) return;
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { Open(); })) OnError(nullptr, *e);
@@ -161,11 +160,6 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     return call == nullptr ? CallMetadata() : MetadataForMethod(call->header().metadata, call);
   }
   void Deactivate() override { spent_ = true; }
-  std::optional<Id128> TakeEffectId(const std::string& url) override {
-    if (mailbox_.running() == nullptr) return std::nullopt;
-    return DerivedId(InboundId(mailbox_.running()->header()), {0, url}, kActivationInterface, 0,
-                     fetched_[url]++);
-  }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
   ActorTimer AddTimer(TimerOptions, ActorTimer::Work) override { Refuse("StartTimer()"); }
   ParentSide& AsParent() override { Refuse("ChildObjects()"); }
@@ -174,7 +168,6 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   const ActorType& type_;
   const ActorId id_;  // The key is empty.
   kj::Own<OfObject> origin_;
-  std::map<std::string, uint64_t> fetched_;  // How many requests the call has sent to each URL.
   UserCode code_;                            // Of the last call.
   bool spent_ = false;
   absl::Time idle_since_;
