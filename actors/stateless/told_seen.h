@@ -18,7 +18,8 @@
 namespace troupe {
 
 // How many calling actors are remembered for each observer. If there are more, the actor that has
-// been silent longest is forgotten. If this actor then retries a call, the call runs again.
+// been silent longest is forgotten. Its last number then counts for all forgotten and new actors of
+// its shard. So the observer may miss a call that is this late, but runs none twice.
 inline constexpr size_t kToldSeenMax = 4096;
 
 class ToldSeen {
@@ -30,14 +31,16 @@ class ToldSeen {
   size_t size() const { return last_.size(); }
 
  private:
-  using Caller = std::pair<uint64_t, ActorId>;  // With the sender id of its shard.
+  using Caller = std::pair<uint64_t, ActorId>;   // With the sender id of its shard.
+  using Number = std::pair<uint64_t, uint64_t>;  // The epoch and the counter.
   struct Last {
-    std::pair<uint64_t, uint64_t> number;  // The epoch and the counter.
+    Number number;
     uint64_t taken = 0;  // Key in by_age_. Highest for the actor that has called last.
   };
 
   std::map<Caller, Last> last_;
   std::map<uint64_t, Caller> by_age_;
+  std::map<uint64_t, Number> forgotten_;  // The highest of each shard, by its sender id.
   uint64_t next_ = 1;
 };
 

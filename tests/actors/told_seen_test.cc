@@ -33,16 +33,17 @@ TEST(ToldSeen, CountsForEachActorAndSenderId) {
   EXPECT_FALSE(seen.Take(ToldBy("a", {5, 5})));
 }
 
-TEST(ToldSeen, ForgetsTheActorThatHasBeenSilentLongest) {
+TEST(ToldSeen, TakesNoCallAgainAfterItHasForgottenTheActor) {
   ToldSeen seen;
-  for (size_t i = 0; i < kToldSeenMax; ++i) seen.Take(ToldBy(std::to_string(i)));
-  // A call of actor "0" arrives again. So actor "1" has now been silent longest, and is forgotten
-  // when a new actor makes a call.
-  EXPECT_FALSE(seen.Take(ToldBy("0")));
-  EXPECT_TRUE(seen.Take(ToldBy("one more")));
+  const auto told = [](uint64_t actor, uint64_t counter) {
+    return ToldBy(std::to_string(actor), {1, counter});
+  };
+  for (size_t i = 1; i <= kToldSeenMax + 2; ++i) EXPECT_TRUE(seen.Take(told(i, 10 * i)));
   EXPECT_EQ(seen.size(), kToldSeenMax);
-  EXPECT_FALSE(seen.Take(ToldBy("0")));
-  EXPECT_TRUE(seen.Take(ToldBy("1")));
+  EXPECT_FALSE(seen.Take(told(1, 10)));
+  EXPECT_FALSE(seen.Take(told(2, 20)));
+  EXPECT_TRUE(seen.Take(told(1, 21)));
+  EXPECT_TRUE(seen.Take(ToldBy("in another shard", {1, 1}, /*sender=*/2)));
 }
 
 }  // namespace
