@@ -416,6 +416,14 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
   if (key->open != nullptr)
     stored.deadline = std::max(stored.deadline, key->open->deadline() + kSenderKeptBeyondDeadline);
   Keep(note.call.client, *key, &stored);
+  // A key does not say which call of its lane it has answered. But an earlier call that is still
+  // open may have been refused, and no later primary may run its retry behind this one (C8).
+  const Sending& sending = call.sending;
+  if (sending.previous == 0 || sending.previous < sender.first_open) return;
+  StoredNote place_in_lane{0, {sender.id, sending.sequence}, sending.lane, sender.principal};
+  place_in_lane.outcome = Ending::kGone;
+  Keep(sender, sender.slots[sending.sequence],
+       &log_.Add(Letter({.kind = Letter::Kind::kStored, .note = BytesOfNote(place_in_lane)})));
 }
 
 bool ClientCalls::Fits(size_t result_bytes, AnswerQuotas::Account account) const {
