@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/interceptor.h"
 #include "troupe/runtime/fail.h"
 
@@ -61,6 +62,10 @@ class Interception final : public CallHook {
   size_t passed_ = 0;  // How many interceptors have let the call pass. Their After() must run.
 };
 
+bool MayFollowOtherProxy(const CallHeader& call) {
+  return call.patience == wire::Patience::MAY_HAVE_RUN && call.sending.number >> kProxyShift > 1;
+}
+
 }  // namespace
 
 std::optional<kj::Exception> Intercept(InboundCall& call, const ActorType& type,
@@ -83,7 +88,11 @@ std::optional<kj::Exception> Intercept(InboundCall& call, const ActorType& type,
   auto refusal = interception->Before();
   call.SetMetadata(interception->metadata());
   call.SetHook(std::move(interception));
-  KJ_IF_MAYBE (e, refusal) return kj::mv(*e);
+  KJ_IF_MAYBE (e, refusal) {
+    // A refusal is not stored, so what an earlier proxy has sent may still run. The proxy takes
+    // only an error of the callee for final.
+    return MayFollowOtherProxy(call.header()) ? Failed(Words(*e)) : kj::mv(*e);
+  }
   return std::nullopt;
 }
 

@@ -41,6 +41,19 @@ TEST_P(SessionTest, ARetryIsNeverRefused) {
               HasSubstr("'kind':'failed'"));
 }
 
+TEST_P(SessionTest, NorByAnInterceptor) {
+  struct Bouncer final : Interceptor {
+    void Before(CallInfo& call) override {
+      if (call.method == "Stall.add") throw Error("not now");
+    }
+  };
+  registry_.Intercept(std::make_shared<Bouncer>());
+  Start();
+  EXPECT_THAT(Login("ann", "a", 1).Ask(Add(1, "hall", kFirst)), HasSubstr("'kind':'failed'"));
+  EXPECT_THAT(Login("ann", "b", 2).Ask(Add(1, "hall", kAgain)),
+              HasSubstr("the call may have run on an earlier connection"));
+}
+
 TEST_P(SessionTest, AnOldConnectionCannotRetryACallWhoseAnswerIsDropped) {
   Start({"a", "b", "c", "d"});
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Stall>(), "ann"});
