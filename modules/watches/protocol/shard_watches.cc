@@ -57,7 +57,10 @@ bool ShardWatches::Note(const WatchSnapshot& lists) {
   bool ended = false;
   for (const Watched& watch : lists->watched) {
     if (watch.ended) continue;
-    const Subject subject{watch.is_node(), watch.shard, watch.since};
+    if (!watch.is_node() && map.FindType(watch.target.type) == nullptr)
+      unhosted_.insert(watch.target.type);
+    const auto [shard, since] = PlaceOf(watch, map);
+    const Subject subject{watch.is_node(), shard, since};
     subject.HasEnded(map) ? void(ended = true) : void(subjects_.insert(subject));
   }
   return ended;
@@ -65,7 +68,9 @@ bool ShardWatches::Note(const WatchSnapshot& lists) {
 
 void ShardWatches::OnMap() {
   const ClusterState& map = shard_.worker.map();
-  if (std::erase_if(subjects_, [&map](const Subject& one) { return one.HasEnded(map); }) > 0) {
+  const auto has_ended = [&map](const Subject& one) { return one.HasEnded(map); };
+  const auto is_hosted = [&map](uint64_t type) { return map.FindType(type) != nullptr; };
+  if (std::erase_if(subjects_, has_ended) + std::erase_if(unhosted_, is_hosted) > 0) {
     must_search_ = true;
     for (ActiveWatches& active : *active_) {
       if (!Note(active.lists)) continue;

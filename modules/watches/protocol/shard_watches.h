@@ -64,7 +64,8 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
   ModuleShard& shard_;
   const TableId table_;
   const Decode decode_;
-  std::set<Subject> subjects_;  // Some may have no watcher any more.
+  std::set<Subject> subjects_;   // Some may have no watcher any more.
+  std::set<uint64_t> unhosted_;  // Watched types whose shards are not known yet.
   const std::shared_ptr<std::list<ActiveWatches>> active_ =
       std::make_shared<std::list<ActiveWatches>>();
   bool must_search_ = true;

@@ -199,7 +199,7 @@ bool WatchTable::EndByMap(const ClusterState& map) {
     const auto& watch = *FindIf(lists_->watched, [&](const auto& w) { return w.id == id; });
     const auto why = *EndShown(watch, map);
     if (why == Notice::Why::kStateLost) {
-      End(id, why, absl::StrCat("all replicas of shard ", watch.shard, " were lost"));
+      End(id, why, absl::StrCat("all replicas of shard ", PlaceOf(watch, map).first, " were lost"));
     } else if (watch.since == 0) {
       End(id, why, absl::StrCat("node ", watch.target.key, " is not in the cluster"));
     } else {
@@ -253,14 +253,22 @@ std::vector<Watched> WatchTable::TakeWatched() {
   return out;
 }
 
+std::pair<ShardId, uint64_t> PlaceOf(const Watched& watch, const ClusterState& map) {
+  const HostedType* const type = map.FindType(watch.target.type);
+  if (watch.since == 0 || type == nullptr) return {watch.shard, watch.since};
+  const ShardId shard = ShardOf(watch.target, map);
+  return {shard, shard == watch.shard ? watch.since : ShardEntry().lineage};
+}
+
 std::optional<Notice::Why> EndShown(const Watched& watch, const ClusterState& map) {
   if (watch.is_node()) {
     return map.IsAlive(watch.since) ? std::nullopt : std::optional(Notice::Why::kNodeGone);
   }
-  if (watch.since == 0 || watch.shard >= map.shards.size()) return std::nullopt;
-  const auto& entry = map.shards[watch.shard];
-  const bool lost = entry.lineage > watch.since ||
-                    (entry.lineage == watch.since && entry.state == ShardState::kLost);
+  const auto [shard, since] = PlaceOf(watch, map);
+  if (since == 0 || shard >= map.shards.size()) return std::nullopt;
+  const auto& entry = map.shards[shard];
+  const bool lost =
+      entry.lineage > since || (entry.lineage == since && entry.state == ShardState::kLost);
   return lost ? std::optional(Notice::Why::kStateLost) : std::nullopt;
 }
 

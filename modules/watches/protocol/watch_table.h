@@ -115,6 +115,10 @@ class WatchTable {
   WatchSnapshot lists_;
 };
 
+// Returns the shard of a watched actor, and the lineage in which the watch has begun. If no node
+// had hosted the actor's type by then, the watch has only guessed its shard.
+std::pair<ShardId, uint64_t> PlaceOf(const Watched& watch, const ClusterState& map);
+
 // If `map` shows that the watched actor or node has ended, returns the reason.
 std::optional<Notice::Why> EndShown(const Watched& watch, const ClusterState& map);
 

@@ -512,6 +512,30 @@ TEST_P(WatchTest, TheLossOfAllReplicasIsSaidToWatchersOnce) {
   EXPECT_THAT(Notices(watcher), SizeIs(1));
 }
 
+TEST_P(WatchTest, ThatBeganBeforeItsTypeWasHostedHearsOfTheLoss) {
+  static PuppetStrings strings;  // These two must outlive the cluster.
+  static const Registry& later = []() -> const Registry& {
+    static Registry registry;
+    registry.Host<PuppetActor>([] { return std::make_unique<PuppetActor>(strings); },
+                               {.starts_empty = true});  // So it gets shards of its own.
+    registry.With<Watches>();
+    return registry;
+  }();
+  Host();
+  Start({"a", "b", "c"});
+  cluster_->Await(At("w").Watch({Guard::Ref(client_->Get<Puppet>("x"))}));
+  cluster_->Run(absl::Seconds(2));  // The watcher is no longer active.
+  cluster_->SetProgram("d", later);
+  cluster_->Add("d");
+  cluster_->Run(absl::Seconds(5));
+  cluster_->Kill("d");
+  cluster_->Run(absl::Seconds(2));
+  cluster_->Restart("d");
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(WatchedBy("w"), 0u);
+  EXPECT_THAT(Notices("w"), ElementsAre(HasSubstr("state lost x")));
+}
+
 TEST_P(WatchTest, GoesOnInARestoredCluster) {
   Host();
   Start({"a", "b", "c"});
