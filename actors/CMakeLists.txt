@@ -14,7 +14,7 @@ troupe_layer(actors DEPENDS troupe::membership
     calls/any_capability.h calls/call_fingerprint.h calls/generated.h calls/known_fields.h
     calls/ref_message.h names/actor_name.h names/big_endian.h names/child_key.h names/long_poll_ids.h
     names/observer_key.h names/pool_key.h names/renamed.h names/row_id.h names/shard_of.h names/varint.h
-    calls/session_call.h program/program_command.h program/settings.h
+    calls/plain_client.h calls/session_call.h program/program_command.h program/settings.h
     calls/limits.h calls/values.h schemas/secrets.h schemas/state_index.h
     schemas/unknown_fields.h schemas/value_form.h)
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/plain_client.h"
 #include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/calls/wait_method.h"
@@ -42,6 +43,11 @@ uint64_t PreviousSequence(const OpenCalls::Call& call) {
     if (at->header.sending.sequence != 0) return at->header.sending.sequence;
   }
   return 0;
+}
+
+bool HostsType(const ClusterState& map, Boot node, uint64_t type) {
+  const NodeEntry* const entry = map.FindBoot(node);
+  return entry != nullptr && std::ranges::binary_search(entry->types, type);
 }
 
 }  // namespace
@@ -186,6 +192,8 @@ bool Router::WaitsForRead(const Call& call) const {
   const auto reads = [this](const CallHeader& header) {
     return header.is_read || header.only_reads || surroundings_.IsReadOnlyMethod(header);
   };
+  if (IsFromPlainClient(second) && !HostsType(*map(), routes_.self(), second.actor.type))
+    return true;  // Nobody here can tell a read from a change.
   if (!reads(first) || reads(second)) return false;
   // An erasure is meant to end a read that is stuck, so nothing before it is held back either.
   const Call* later = &call;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/rpc-twoparty.h"
+#include "troupe/actors/calls/plain_client.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/ref.h"
 #include "troupe/rpc/payload.h"
@@ -35,8 +36,8 @@ constexpr auto kUnreadLimit = 30 * kj::SECONDS;
 // refs that the client has received in results.
 class GatewayCalls final : public CallOrigin {
  public:
-  GatewayCalls(kj::Own<CallOrigin> origin, CallMetadata credentials)
-      : origin_(kj::mv(origin)), credentials_(std::move(credentials)) {}
+  GatewayCalls(kj::Own<CallOrigin> origin, const CallMetadata& credentials)
+      : origin_(kj::mv(origin)), credentials_(credentials.With(kPlainClient, "true")) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const SendOptions& options) override {
@@ -53,9 +54,9 @@ class GatewayCalls final : public CallOrigin {
 
 class NodeServer final : public gateway::Node::Server {
  public:
-  NodeServer(kj::Own<CallOrigin> origin, CallMetadata credentials, kj::Function<SharedMap()> map)
-      : origin_(kj::refcounted<GatewayCalls>(kj::mv(origin), std::move(credentials))),
-        map_(kj::mv(map)) {}
+  NodeServer(kj::Own<CallOrigin> origin, const CallMetadata& credentials,
+             kj::Function<SharedMap()> map)
+      : origin_(kj::refcounted<GatewayCalls>(kj::mv(origin), credentials)), map_(kj::mv(map)) {}
 
   kj::Promise<void> actor(ActorContext call) override {
     const uint64_t type = call.getParams().getType();

@@ -155,6 +155,15 @@ class OrderTest : public ClusterFixture {
     ExpectAnswered(early_);
     ExpectAnswered(late_);
   }
+  void ReadAndWriteByCapnp(const std::string& node) {
+    auto& network = cluster_->world().machine("client").control().network();
+    auto dialed = cluster_->Await(network.Dial(cluster_->AddressOf(node), kShort));
+    capnp::TwoPartyClient rpc(*dialed.stream);
+    auto asked = rpc.bootstrap().castAs<gateway::Node>().actorRequest();
+    asked.setType(capnp::typeId<Counter>());
+    asked.setKey(kj::StringPtr("x").asBytes());
+    ReadAndWriteWithRetries(asked.send().getActor().castAs<Counter>(), node);
+  }
   // Runs the cluster until `left` remains before the deadline of the second call.
   void RunUntilLeft(absl::Duration left) {
     cluster_->Run(begun_ + kShort - left - cluster_->world().Now());
@@ -268,14 +277,19 @@ TEST_P(OrderTest, AWriteThatPassesAnOpenReadIsFoundOut) {
 }
 
 TEST_P(OrderTest, ARetriedReadDoesNotSeeALaterWriteOfItsCapnpConnection) {
-  const std::string node = StartCounter();
-  auto& network = cluster_->world().machine("client").control().network();
-  auto dialed = cluster_->Await(network.Dial(cluster_->world().Ip(node) + ":7100", kShort));
-  capnp::TwoPartyClient rpc(*dialed.stream);
-  auto asked = rpc.bootstrap().castAs<gateway::Node>().actorRequest();
-  asked.setType(capnp::typeId<Counter>());
-  asked.setKey(kj::StringPtr("x").asBytes());
-  ReadAndWriteWithRetries(asked.send().getActor().castAs<Counter>(), node);
+  ReadAndWriteByCapnp(StartCounter());
+  EXPECT_EQ(early_, "1");
+  EXPECT_EQ(late_, "2");
+}
+
+TEST_P(OrderTest, NorThroughANodeThatDoesNotHostTheType) {
+  StartCounter();
+  static const Registry no_types;  // It must outlive the cluster.
+  cluster_->SetProgram("d", no_types);
+  cluster_->Add("d");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  primary_ = cluster_->PrimaryOf({capnp::typeId<Counter>(), "x"});
+  ReadAndWriteByCapnp("d");
   EXPECT_EQ(early_, "1");
   EXPECT_EQ(late_, "2");
 }

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/generated.h"
 #include "troupe/actors/calls/known_fields.h"
+#include "troupe/actors/calls/plain_client.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/long_poll_ids.h"
@@ -102,6 +103,12 @@ Dispatched AnswerStart(AnyCall call, const WorkflowStart& start) {
   return Done();
 }
 
+// Returns true if the schema's author has given this workflow results.
+bool HasResults(const ActorType& type, uint64_t interface_id, uint16_t method_id) {
+  const MethodInfo* const result = type.FindMethod(LongPollInterfaceOf(interface_id, method_id), 0);
+  return result != nullptr && result->results->schema().getFields().size() > 0;
+}
+
 // Starts a workflow unless its id is taken. `ended_run` names a run that need not keep the id.
 WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t method_id,
                     capnp::AnyStruct::Reader params, std::string_view ended_run) {
@@ -110,6 +117,14 @@ WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t metho
   if (id.empty() || id.size() > kWorkflowNameBytesMax || id.find('\0') != id.npos)
     Refuse(part, id,
            absl::StrCat(": expected an id of 1 to ", kWorkflowNameBytesMax, " bytes of text"));
+  const InboundCall* const inbound = part.actor.kept.turn->call.get();
+  if (inbound != nullptr && IsFromPlainClient(inbound->header()) &&
+      HasResults(part.actor.self.type, interface_id, method_id)) {
+    Refuse(
+        part, id,
+        " was not started, because a plain Cap'n Proto client would take the answer to the start "
+        "for the workflow's results; start it by HTTP, or from a method of an actor");
+  }
   const MethodInfo* const method = part.actor.self.type.FindMethod(interface_id, method_id);
   const CallChecksum checksum({}, interface_id, method_id, params,
                               method ? std::optional(method->params->schema()) : std::nullopt);
@@ -128,7 +143,6 @@ WorkflowStart Start(ActorContext& context, uint64_t interface_id, uint16_t metho
   Input start{{Input::Kind::kStart}, BytesOf(params), EncodeEntries(starter)};
   if (start.value.size() > kWorkflowValueBytesMax)
     Throw(TooLarge("its parameters", start.value.size()));
-  const InboundCall* const inbound = part.actor.kept.turn->call.get();
   const auto parent = inbound == nullptr ? std::nullopt : NoteOf(*inbound);
   Record record{{.run = part.actor.self.host.RandomId(),
                  .parent = parent ? parent->first.run.lo : 0,

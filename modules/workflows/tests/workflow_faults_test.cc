@@ -2,8 +2,10 @@
 // call.
 #include "agency.h"
 #include "billing.h"
+#include "capnp/rpc-twoparty.h"
 #include "exported_actors.h"
 #include "seeds.h"
+#include "troupe/actors/gateway.capnp.h"
 #include "troupe/queries/repairs.h"
 
 namespace troupe {
@@ -119,6 +121,28 @@ class WorkflowFaultsTest : public WorkflowFixture {
   Random random_{GetParam()};
   int trips_ = 0, open_ = 0, added_ = 0;
 };
+
+TEST_P(WorkflowFaultsTest, APlainClientCannotStartAWorkflowWhoseResultsItWouldMisread) {
+  registry_.Host<billing::PlanActor>();
+  Begin();
+  auto& network = cluster_->world().machine("client").control().network();
+  auto dialed = cluster_->Await(network.Dial(cluster_->AddressOf("a"), absl::Seconds(5)));
+  capnp::TwoPartyClient rpc(*dialed.stream);
+  const auto actor_of = [&](uint64_t type) {
+    auto asked = rpc.bootstrap().castAs<gateway::Node>().actorRequest();
+    asked.setType(type);
+    asked.setKey(kj::StringPtr("own").asBytes());
+    return asked.send().getActor();
+  };
+  auto book = actor_of(capnp::typeId<Agency>()).castAs<Agency>().bookRequest();
+  book.setId("1");
+  EXPECT_THAT(ErrorOf(book.send().ignoreResult()), ::testing::HasSubstr("was not started"));
+  EXPECT_THAT(ErrorOf(At().DescribeWorkflow("1").AsPromise().ignoreResult()),
+              ::testing::HasSubstr("never started"));
+  auto bill = actor_of(capnp::typeId<billing::Plan>()).castAs<billing::Plan>().billRequest();
+  bill.setId("1");
+  EXPECT_EQ(ErrorOf(bill.send().ignoreResult()), "no error");
+}
 
 TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
   Begin({.idle_timeout = absl::Milliseconds(GetParam() % 4 < 2 ? 30 : 60'000)});
