@@ -3,6 +3,6 @@
 
 namespace troupe {
 
-inline constexpr char kVersion[] = "1.0.0-rc.1";
+inline constexpr char kVersion[] = "1.0.0-rc.2";
 
 }  // namespace troupe
