@@ -1,11 +1,8 @@
 #include "history_command.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <iostream>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -32,36 +29,6 @@ struct HistoryRequest {
   std::string temp_dir = DefaultDirectoryForBackups();
   bool json = false;
 };
-
-// Follows the table in json_message.h.
-Json JsonOfMapScalar(const MapScalar& scalar) {
-  const auto convert = []<typename Scalar>(const Scalar& value) -> Json {
-    if constexpr (std::is_same_v<Scalar, absl::Time>) {
-      return absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", value, absl::UTCTimeZone());
-    } else if constexpr (std::is_same_v<Scalar, std::string>) {
-      return IsUtf8(value) ? value : ShownKey(value);
-    } else if constexpr (std::is_same_v<Scalar, double>) {
-      if (!std::isfinite(value))
-        return std::isnan(value) ? "NaN" : value > 0 ? "Infinity" : "-Infinity";
-      char digits[32];
-      return Json::Raw({digits, std::to_chars(digits, std::end(digits), value).ptr});
-    } else {
-      constexpr int64_t kExactMax = int64_t{1} << 53;
-      const bool is_exact =
-          std::cmp_less_equal(value, kExactMax) && std::cmp_greater_equal(value, -kExactMax);
-      return is_exact ? Json(value) : Json(std::to_string(value));
-    }
-  };
-  return std::visit(convert, scalar);
-}
-
-Json JsonOfMapKey(const StoredMapEntry& entry) {
-  const std::vector<MapScalar> key = entry.DecodeKey();
-  std::vector<Json> parts;
-  parts.reserve(key.size());
-  for (const MapScalar& part : key) parts.push_back(JsonOfMapScalar(part));
-  return parts.size() == 1 ? parts.front() : Json(parts);
-}
 
 // What cannot be read stops nothing, because older versions may be those that the operator needs.
 Json JsonOrError(absl::FunctionRef<Json()> read) {
@@ -129,7 +96,7 @@ Json HistoryPrinter::JsonOf(const std::optional<capnp::StructSchema>& schema,
 }
 
 Json HistoryPrinter::JsonOf(const StoredMapEntry& entry) const {
-  if (!entry.has_struct()) return JsonOfMapScalar(entry.DecodeValue());
+  if (!entry.has_struct()) return entry.ValueAsJson();
   if (schema_ != nullptr) {
     for (const TypeSchema::StoredMap& map : schema_->maps()) {
       if (map.name == entry.map) return JsonOf(map.values, entry.value);
@@ -158,7 +125,7 @@ std::optional<std::vector<HistoryPrinter::Change>> HistoryPrinter::TakeMaps(
   const auto add = [&](const Entries::value_type& stored) {
     const auto& [name, typed] = stored;
     const StoredMapEntry entry{name.first, typed.first, name.second, typed.second};
-    changes.push_back({name.first, JsonOrError([&] { return JsonOfMapKey(entry); }), std::nullopt});
+    changes.push_back({name.first, JsonOrError([&] { return entry.KeyAsJson(); }), std::nullopt});
     if (now.contains(name)) changes.back().value = JsonOrError([&] { return JsonOf(entry); });
   };
   for (const auto& entry : now) {

@@ -1,15 +1,12 @@
 // Shows the maps of an actor to an operator, from its stored pages (actors/shows_rows.h).
 #include <climits>
-#include <cmath>
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
 #include "troupe/state_map/state_map_types.h"
@@ -28,38 +25,12 @@ MapPage ShownPage(ShowsRows::ReadRow read, uint64_t number, int above_level) {
   return MapPage(std::move(bytes));
 }
 
-// Writes the values as json_message.h does.
-struct JsonOfScalar {
-  template <std::integral Number>
-  Json operator()(Number number) const {
-    constexpr int64_t kExactMax = int64_t{1} << 53;
-    const bool is_exact =
-        std::cmp_less_equal(number, kExactMax) && std::cmp_less_equal(-kExactMax, number);
-    return is_exact ? Json(number) : Json(std::to_string(number));
-  }
-  Json operator()(double number) const {
-    if (std::isnan(number)) return "NaN";
-    if (std::isinf(number)) return number > 0 ? "Infinity" : "-Infinity";
-    const std::string brief = absl::StrFormat("%.15g", number);
-    double read = 0;
-    return Json::Raw(absl::SimpleAtod(brief, &read) && read == number
-                         ? brief
-                         : absl::StrFormat("%.17g", number));
-  }
-  Json operator()(const std::string& text) const { return text; }
-  Json operator()(absl::Time time) const {
-    return FormatSpan(ValueForm::kTime, time - absl::UnixEpoch());
-  }
-};
-
 ShownItem ShowEntry(const StoredMapEntry& entry) {
-  std::vector<Json> parts;
-  for (const MapScalar& part : entry.DecodeKey()) parts.push_back(std::visit(JsonOfScalar(), part));
-  ShownItem item{Json::Object({{"key", parts.size() == 1 ? parts[0] : Json(parts)}})};
+  ShownItem item{Json::Object({{"key", entry.KeyAsJson()}})};
   if (entry.has_struct()) {
     item.messages.push_back({"value", std::string(entry.value)});
   } else {
-    item.object.Add({{"value", std::visit(JsonOfScalar(), entry.DecodeValue())}});
+    item.object.Add({{"value", entry.ValueAsJson()}});
   }
   return item;
 }

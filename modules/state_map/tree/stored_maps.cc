@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
 #include <climits>
+#include <cmath>
 #include <iterator>
 #include <memory>
 #include <optional>
@@ -11,7 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/printable.h"
 #include "troupe/state_map/state_map_types.h"
 #include "troupe/state_map/tree/page_tree.h"
 
@@ -114,11 +118,39 @@ class StoredTrees {
   std::map<uint64_t, const MapId*> leaves_;
 };
 
+struct JsonOfScalar {
+  template <std::integral Number>
+  Json operator()(Number number) const {
+    constexpr int64_t kExactMax = int64_t{1} << 53;
+    const bool is_exact =
+        std::cmp_less_equal(number, kExactMax) && std::cmp_less_equal(-kExactMax, number);
+    return is_exact ? Json(number) : Json(std::to_string(number));
+  }
+  Json operator()(double number) const {
+    if (std::isnan(number)) return "NaN";
+    if (std::isinf(number)) return number > 0 ? "Infinity" : "-Infinity";
+    char digits[32];
+    return Json::Raw({digits, std::to_chars(digits, std::end(digits), number).ptr});
+  }
+  Json operator()(const std::string& text) const { return IsUtf8(text) ? text : ShownKey(text); }
+  Json operator()(absl::Time time) const {
+    return FormatSpan(ValueForm::kTime, time - absl::UnixEpoch());
+  }
+};
+
 }  // namespace
 
 // ---- StoredMapEntry
 
 bool StoredMapEntry::has_struct() const { return code.ends_with('m'); }
+
+Json StoredMapEntry::KeyAsJson() const {
+  std::vector<Json> parts;
+  for (const MapScalar& part : DecodeKey()) parts.push_back(std::visit(JsonOfScalar(), part));
+  return parts.size() == 1 ? parts.front() : Json(parts);
+}
+
+Json StoredMapEntry::ValueAsJson() const { return std::visit(JsonOfScalar(), DecodeValue()); }
 
 std::vector<MapScalar> StoredMapEntry::DecodeKey() const {
   std::string_view kinds = code.substr(0, code.size() - 1);

@@ -18,6 +18,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "troupe/actors/rows.h"
+#include "troupe/runtime/json_text.h"
 
 namespace troupe {
 
@@ -34,6 +35,9 @@ struct StoredMapEntry {
   std::vector<MapScalar> DecodeKey() const;  // Has several parts for a std::pair.
   MapScalar DecodeValue() const;             // Not for a struct.
   bool has_struct() const;
+  // The same as JSON, spelled as in json_message.h. A key with several parts is an array.
+  Json KeyAsJson() const;
+  Json ValueAsJson() const;
 };
 
 class StoredMaps {
