@@ -25,12 +25,7 @@ bool SharesShardsWith(const NodeEntry& node, uint64_t type, const ClusterState& 
 // All that goes into the hash only rises, or is never the same again.
 uint64_t EditionOf(const std::string& key, uint64_t number, uint64_t type,
                    const ClusterState& map) {
-  uint64_t losses = 0;
-  const size_t set = map.RoleOfType(type);
-  for (ShardId i = 0, first = map.FirstShardOf(set); i < map.roles[set].shards; ++i) {
-    const ShardEntry& shard = map.shards[first + i];
-    losses += shard.lineage + (shard.state == ShardState::kLost ? 1 : 0) + shard.settled;
-  }
+  const uint64_t losses = LossesOfType(type, map);
   const int64_t released_ms = absl::ToUnixMillis(Restoration::Of(map).released_at);
   const Id128 hash = HashedId(absl::StrCat(key, " ", map.cluster.ToString(), " ", map.generation,
                                            " ", number, " ", losses, " ", released_ms));
@@ -38,6 +33,16 @@ uint64_t EditionOf(const std::string& key, uint64_t number, uint64_t type,
 }
 
 }  // namespace
+
+uint64_t LossesOfType(uint64_t type, const ClusterState& map) {
+  uint64_t losses = 0;
+  const size_t set = map.RoleOfType(type);
+  for (ShardId i = 0, first = map.FirstShardOf(set); i < map.roles[set].shards; ++i) {
+    const ShardEntry& shard = map.shards[first + i];
+    losses += shard.lineage + (shard.state == ShardState::kLost ? 1 : 0) + shard.settled;
+  }
+  return losses;
+}
 
 std::string IndexMemo::PrefixOf(std::optional<uint64_t> type) {
   return type ? absl::StrFormat("index/%016x/", *type) : "index/";

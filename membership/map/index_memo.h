@@ -45,6 +45,10 @@ struct IndexStanding {
   std::string Describe() const;  // Continues a sentence such as "the index ...".
 };
 
+// Returns a number that rises whenever a shard of this type is lost, begins again, or has its fork
+// settled.
+uint64_t LossesOfType(uint64_t type, const ClusterState& map);
+
 // Updates the memos for a process that has just become a member, and hosts `types`.
 void NoteIndexesOf(Boot joined, const std::vector<HostedType>& types, ClusterState& map);
 

@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/session_call.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/membership/map/index_memo.h"
 #include "troupe/membership/map/restoration.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -31,14 +32,10 @@ size_t BytesOfRow(const RowToSend& row) {
 
 uint64_t HistoryOfType(uint64_t type, const ClusterState& map) {
   const Restoration restoration = Restoration::Of(map);
-  std::string history = absl::StrCat(map.cluster.ToString(), " ", map.generation, " ",
-                                     absl::ToUnixMillis(restoration.held_at), " ",
-                                     absl::ToUnixMillis(restoration.restored_until));
-  const size_t role = map.RoleOfType(type);
-  uint64_t losses = 0;
-  for (ShardId first = map.FirstShardOf(role), i = 0; i < map.roles[role].shards; ++i)
-    losses += map.shards[first + i].lineage + map.shards[first + i].settled;
-  return HashedId(absl::StrCat(history, " ", losses)).lo;
+  const std::string history = absl::StrCat(
+      map.cluster.ToString(), " ", map.generation, " ", absl::ToUnixMillis(restoration.held_at),
+      " ", absl::ToUnixMillis(restoration.restored_until), " ", LossesOfType(type, map));
+  return HashedId(history).lo;
 }
 
 RowSender::RowSender(Connection& connection, JsonCalls& json, const TypeSchema& type,
