@@ -104,17 +104,23 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
 };
 
 TEST_F(ClientCallsTest, ARefusedCallDoesNotRunBehindOneWithAKeyAfterAFailover) {
-  const Sending first{.sequence = 1, .lane = 1, .first_open = 1};
-  const Sending second{.sequence = 2, .lane = 1, .previous = 1, .first_open = 1};
-  const CallHeader keyed{.actor = {}, .id = ClientCall{{7, 7}, kChosenId}};
-  keeps_open_ = true;
-  EXPECT_EQ(Send(first), "open");
-  std::exchange(open_, {}).at(0)->Finish(Overloaded("refused, and the client does not hear it"));
-  keeps_open_ = false;
-  EXPECT_EQ(Send(second, keyed), "ran");
-  FailOver();
-  EXPECT_THAT(Send(first), ::testing::HasSubstr("a later call of its caller has begun"));
-  EXPECT_EQ(Send(second, keyed), "stored");
+  for (const bool without : MutationOffAndOn()) {
+    const Mutating mutating(kKeyWithoutPlace, without);
+    const Id128 client{1, without};
+    const Sending first{.sender = client, .sequence = 1, .lane = 1, .first_open = 1};
+    const Sending second{
+        .sender = client, .sequence = 2, .lane = 1, .previous = 1, .first_open = 1};
+    const CallHeader keyed{.actor = {}, .id = ClientCall{client, kChosenId}};
+    keeps_open_ = true;
+    EXPECT_EQ(Send(first), "open");
+    std::exchange(open_, {}).at(0)->Finish(Overloaded("refused, and the client does not hear it"));
+    keeps_open_ = false;
+    EXPECT_EQ(Send(second, keyed), "ran");
+    FailOver();
+    EXPECT_THAT(Send(first),
+                ::testing::HasSubstr(without ? "ran" : "a later call of its caller has begun"));
+    EXPECT_EQ(Send(second, keyed), "stored");
+  }
 }
 
 TEST_F(ClientCallsTest, ALateSendingOfAnAnsweredCallDoesNotRun) {

@@ -165,6 +165,10 @@ inline constexpr Mutation kRingUndecided{"ring_undecided", "P6.15"};
 inline constexpr Mutation kNoticeOutsideBatch{"notice_outside_batch", "P6.16"};
 // A notice that belongs to an earlier watch ends the present watch of the same actor.
 inline constexpr Mutation kAnyWatchEnds{"any_watch_ends", "P6.16"};
+// A run that a client has started takes its id from the call.
+inline constexpr Mutation kRunIdFromCall{"run_id_from_call", "C26"};
+// A shard does not store the place in its lane of a call that has an idempotency key.
+inline constexpr Mutation kKeyWithoutPlace{"key_without_place", "C8"};
 // A shard runs its restored actors although the cluster is held.
 inline constexpr Mutation kHoldIgnored{"hold_ignored", "P6.33"};
 

@@ -5,6 +5,7 @@
 #include "cluster_fixture.h"
 #include "kiosk.h"
 #include "kj/compat/http.h"
+#include "mutating.h"
 #include "puppet.h"
 #include "relay.h"
 #include "simulated_web.h"
@@ -209,6 +210,15 @@ class ReusedIdTest : public FetchTest {
       }
     }
   }
+  void ExpectOneKeyForTwoCalls() {
+    BeginWithPuppets(/*durable=*/false, /*durable_payer=*/false);
+    cluster_->Await(Act("payer"));
+    const int requests = cashier_->requests;
+    cluster_->Run(kKeysLast + absl::Seconds(75));
+    cluster_->Await(Act("payer"));
+    EXPECT_GT(cashier_->requests, requests);
+    EXPECT_EQ(cashier_->receipts.size(), 1u);
+  }
 };
 INSTANTIATE_TEST_SUITE_P(Seeds, ReusedIdTest, ::testing::Range<uint64_t>(1, 3));
 
@@ -239,13 +249,13 @@ TEST_P(ReusedIdTest, AReplayKeepsTheKeyOfItsRun) {
 // A node of 1.0.0-rc.1 takes the id of a replay from its call, so the run must have that id.
 TEST_P(ReusedIdTest, AtFormatLevel1TheKeyFollowsFromTheCall) {
   const PretendedFormatLevel level(1);
-  BeginWithPuppets(/*durable=*/false, /*durable_payer=*/false);
-  cluster_->Await(Act("payer"));
-  const int requests = cashier_->requests;
-  cluster_->Run(kKeysLast + absl::Seconds(75));
-  cluster_->Await(Act("payer"));
-  EXPECT_GT(cashier_->requests, requests);
-  EXPECT_EQ(cashier_->receipts.size(), 1u);
+  ExpectOneKeyForTwoCalls();
+}
+
+TEST_P(ReusedIdTest, ARunWithTheIdOfItsCallIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  const Mutating mutating(kRunIdFromCall);
+  ExpectOneKeyForTwoCalls();
 }
 
 TEST_P(FetchTest, AMethodThatAFailoverReplaysGetsItsEarlierAnswers) {
