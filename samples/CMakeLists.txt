@@ -48,8 +48,5 @@ troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)
 
-# The tests of the dashboard define this function if they find Chromium.
-if(COMMAND troupe_browser_test)
-  troupe_browser_test(chat_page_test tests/chat_page.test.mjs troupe-chat-node)
-  troupe_browser_test(shop_page_test tests/shop_page.test.mjs troupe-shop)
-endif()
+troupe_browser_test(chat_page_test tests/chat_page.test.mjs troupe-chat-node)
+troupe_browser_test(shop_page_test tests/shop_page.test.mjs troupe-shop)

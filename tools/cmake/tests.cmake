@@ -151,3 +151,26 @@ function(troupe_test_actors name)
   troupe_join_sources(${name})
   troupe_generate_early(${name})
 endfunction()
+
+# troupe_browser_test(name script program)
+# Adds a test in which Chromium uses the pages of real nodes. Its pictures are then in the folder
+# screenshots/. `./dev` installs what it needs before it configures a build for all tests.
+function(troupe_browser_test name script program)
+  find_program(TROUPE_node node)
+  find_program(TROUPE_chromium chromium)
+  find_path(TROUPE_playwright playwright-core/package.json
+    PATHS ${PROJECT_SOURCE_DIR}/build/browser/node_modules ENV NODE_PATH NO_DEFAULT_PATH)
+  if(NOT (TROUPE_node AND TROUPE_chromium AND TROUPE_playwright))
+    message(STATUS "${name} is left out: `./dev test ${name}` installs what it needs")
+    return()
+  endif()
+  set(pictures ${PROJECT_BINARY_DIR}/screenshots)
+  file(MAKE_DIRECTORY ${pictures})
+  set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}
+    CHROMIUM=${TROUPE_chromium} SCREENSHOTS=${pictures} SLOWDOWN=${TROUPE_TEST_SLOWDOWN})
+  add_custom_target(${name} ALL)
+  add_dependencies(${name} ${program})
+  troupe_add_test(${name} TIMEOUT 400 COMMAND ${TROUPE_node} --test ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+  troupe_real_nodes(${name})
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}")
+endfunction()
