@@ -36,6 +36,16 @@ absl::Status Invalid(const Words&... words) {
   return absl::InvalidArgumentError(absl::StrCat(words...));
 }
 
+// A proposer of 1.0.0-rc.1 counts more fields into a rank. So the nodes that it has let in during
+// an upgrade would pass for newer than the last one, and keep all primaries.
+void ShareRanksWithinBuild(const NodeEntry& joined, ClusterState& map) {
+  if (map.format_level > 1 || joined.build == 0) return;
+  for (NodeEntry& node : map.nodes) {
+    if (node.build == joined.build && node.types == joined.types)
+      node.schema_ranks = joined.schema_ranks;
+  }
+}
+
 // Applies one command to `after_`, which starts as a copy of the old map `before_`. For a command
 // about one shard, both may be the same object.
 //
@@ -223,6 +233,7 @@ Result MapChange::operator()(const Join& c) {
   node->storage = c.storage;
   node->types = IdsOf(c.types);
   node->schema_ranks = SchemaRanksOf(c.types);
+  ShareRanksWithinBuild(*node, after_);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
   RecordJoin(after_, c, node->boot);

@@ -299,6 +299,20 @@ TEST(NewerNodes, GetTheShardsThatNeedThemAndLoseNoneToBalancing) {
   EXPECT_THAT(PlanMoves(state, 100), AllOf(Not(IsEmpty()), Each(to_c)));
 }
 
+TEST(NewerNodes, AreNoneAmongThoseOfOneBuildWhoeverHasRankedThem) {
+  ClusterState state = ClusterOf({{kA}, {kA}, {kA}});
+  state.format_level = 1;
+  for (NodeEntry& node : state.nodes) {
+    node.build = node.name == "c" ? 8 : 7;
+    node.schema_ranks = {5};  // As a proposer of 1.0.0-rc.1 may have counted.
+  }
+  Join join = Restarting(state, "a", {kA});
+  join.build = 7;
+  Do(state, join);
+  EXPECT_FALSE(HasOlderSchema(*state.FindNode("a"), *state.FindNode("b")));
+  EXPECT_TRUE(HasOlderSchema(*state.FindNode("a"), *state.FindNode("c")));
+}
+
 TEST(NewerNodes, ThatAreOlderInAnotherTypeGetNoShardBack) {
   const ClusterState state =
       ClusterOf({{WithStateVersion(kA, 1), kB}, {kA, WithStateVersion(kB, 1)}});
