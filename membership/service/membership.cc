@@ -94,7 +94,7 @@ void LogMapChanges(const Log& log, const SharedMap& before, const ClusterState& 
         "actors start empty after `troupe recover`",
         {{"shards", lost}});
   }
-  if (CountUp(map) == 2 && (before == nullptr || CountUp(*before) == 1)) {
+  if (CountUp(map) == 2 && map.voters.size() == 1 && (before == nullptr || CountUp(*before) == 1)) {
     log.Info(
         "a cluster of two nodes survives only the loss of the node that does not vote; with three "
         "nodes, it survives the loss of any one node");
