@@ -178,6 +178,12 @@ CallAdmission ServingShard::Admit(const InboundCall& call, Route route) const {
   const auto is = [&](FrameworkMethod::Flags flag) {
     return registry_.framework_methods().Is(header.method_id, flag);
   };
+  const bool is_of_restore =
+      (phase_.closed || phase_.held) && !IsOrdered(header) && is(FrameworkMethod::kWhileClosed);
+  // A restore may be interrupted before it has closed this shard, which would then seem empty.
+  if (phase_.held && !phase_.closed && !is_of_restore &&
+      Restoration::Of(worker_.map()).stage == Restoration::Stage::kFilling)
+    return {CallAdmission::kSendBack, WhyClosed(id())};
   const bool would_overtake = parked_.emptying && route == Route::kSent;
   return AdmitCall(phase_,
                    {.shard = id(),
@@ -187,8 +193,7 @@ CallAdmission ServingShard::Admit(const InboundCall& call, Route route) const {
                     .read_only = header.interface_id == kActivationInterface
                                      ? is(FrameworkMethod::kReadOnly)
                                      : header.claim == nullptr && call.method->read_only,
-                    .runs_while_closed =
-                        phase_.closed && !IsOrdered(header) && is(FrameworkMethod::kWhileClosed),
+                    .runs_while_closed = is_of_restore,
                     .holds_up_a_move = (phase_.moving || would_overtake) && HoldsUpAMove(call)},
                    [this](CallKind kind) { return commits.replica().Admit(kind); });
 }

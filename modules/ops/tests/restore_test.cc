@@ -6,6 +6,7 @@
 #include "troupe/actors/module.h"
 #include "troupe/actors/node_extension.h"
 #include "troupe/actors/state/actor_books.h"
+#include "troupe/ops/backup/cluster_hold.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/patterns/topics/topic_reader.h"
 
@@ -158,6 +159,20 @@ TEST_P(RestoreTest, RunsNothingWhileItIsInterruptedAndGoesOnWhenItIsRunAgain) {
   EXPECT_EQ(ClosedShards(), 0u);
   Release();
   ExpectEachItemOnce();
+}
+
+TEST_P(RestoreTest, AnswersNoReadIfItIsInterruptedBeforeItHasClosedTheShards) {
+  BeginWithReaders();
+  Add("x", 7);
+  BackUpAndStartAnew();
+  ClusterHold hold(*client_);
+  cluster_->Await(
+      hold.Change([](const Restoration& now, absl::Time at) { return now.Filling(at); }));
+  auto counter = client_->Get<Counter>("x", {.deadline = absl::Seconds(3)});
+  EXPECT_THAT(ErrorOf(counter.getRequest().send().ignoreResult()),
+              HasSubstr("is closed until `troupe restore` has put all actors in"));
+  backup_.PutInto(*cluster_, *client_);
+  EXPECT_EQ(Get("x"), 7u);
 }
 
 TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
