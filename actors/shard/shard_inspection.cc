@@ -38,11 +38,13 @@ class Inspection {
     capnp::MallocMessageBuilder message;
     auto out = message.initRoot<wire::InspectAnswer>();
     const StoredActor* const stored = Find(actor_);
-    if (stored != nullptr) agenda_ = BooksSummary::Of(stored->books).agenda;
+    const BooksSummary books = stored == nullptr ? BooksSummary() : BooksSummary::Of(stored->books);
+    agenda_ = books.agenda;
     const StoredActor* const with_state =
         agenda_.has_savepoint() ? Find(Savepoint::RowOfState(actor_)) : stored;
     const std::string_view state = with_state == nullptr ? std::string_view() : *with_state->state;
-    out.setExists(!state.empty() || (agenda_.tables & ~SetOf(kSavepointTable)) != 0);
+    out.setExists(!state.empty() || books.has_begun ||
+                  (agenda_.tables & ~SetOf(kSavepointTable)) != 0);
     if (request.hasEntries()) {
       AddEntries(request.getEntries(), out);
     } else {

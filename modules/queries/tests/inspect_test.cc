@@ -1,5 +1,6 @@
 // An operator sees all that an actor has, and patches its state (README.md, M1), by HTTP.
 #include "errand_fixture.h"
+#include "puppet.h"
 #include "seeds.h"
 #include "simulated_web.h"
 #include "troupe/json/json_document.h"
@@ -52,6 +53,21 @@ class InspectTest : public ErrandFixture {
   std::string node_ = "a";
   std::string token_;
 };
+
+TEST_P(InspectTest, AnActorExistsOnceItsFirstMethodHasAnEffect) {
+  static PuppetStrings strings;  // It must outlive the cluster.
+  strings.task = [](ActorContext& context) -> Task<void> {
+    auto setting = context.Get<Errand>("x").Set("roma", true, 0);
+    co_await setting;
+    co_await context.Sleep(absl::Seconds(5));
+  };
+  registry_.Host<PuppetActor>([] { return std::make_unique<PuppetActor>(strings); });
+  Open();
+  auto acting = client_->Get<Puppet>("p").Act();
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(Ask("GET", "/actors/Puppet/p", ""), HasSubstr("200 "));
+  cluster_->Await(std::move(acting));
+}
 
 TEST_P(InspectTest, ShowsStateMapsAndRemindersWithoutSecrets) {
   Open();
