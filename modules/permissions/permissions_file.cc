@@ -50,6 +50,11 @@ std::unique_ptr<NodeExtension> PermissionsFile::Extend(NodeSelf& node) const {
       host.log().Warning("a permission has no effect on this node", {{"why", rule}});
   };
   warn();
+  if (operators_ == Operators::kAll) {
+    host.log().Warning(
+        "without --certs, the permissions only guard calls: whoever reaches this port can read all "
+        "state by `troupe backup` or `troupe sql`, or join as a node");
+  }
   return std::make_unique<WatchedFile>(host, "permissions", path_, first_text_,
                                        [this, warn](const std::string& text) {
                                          const absl::Status taken = Take(text);
