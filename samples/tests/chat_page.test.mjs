@@ -88,8 +88,8 @@ test("the page of the chat", { timeout: 380_000 * SLOWDOWN }, async (parent) => 
     return (await fetch(`${url}/actors/Room/lobby/look`, { headers }).catch(() => null))?.status;
   }
 
-  async function signIn(t, name, room, { line, options } = {}) {
-    const page = await openWindow(t, browser, options);
+  async function signIn(t, name, room, { line, options, within = browser } = {}) {
+    const page = await openWindow(t, within, options);
     if (line) await page.route("**/nodes.txt", (route) => route.fulfill({ body: line.url }));
     await page.goto(`${urls[0]}/#${room}`);
     await fillIn(page, name);
@@ -127,6 +127,24 @@ test("the page of the chat", { timeout: 380_000 * SLOWDOWN }, async (parent) => 
       assert.doesNotMatch(await first.evaluate(() => JSON.stringify(sessionStorage)), /private/);
     },
   );
+
+  await parent.test("Back shows nothing of a session that has ended on a later page", async (t) => {
+    const caching = await launch(t, [], { ignoreDefaultArgs: ["--disable-back-forward-cache"] });
+    const page = await signIn(t, "gus", "attic", { within: caching });
+    await say(page, "a private post");
+    await showsAll(page, "#posts span", ["a private post"]);
+    await page.getByLabel("Message").fill("a private draft");
+    await page.evaluate(() => (window.isTheFirst = true));
+    await page.goto(`${urls[0]}/index.html#attic`);
+    await button(page, "Sign out").click();
+    await page.evaluate(() => history.back());
+    // Playwright's locators do not follow a page out of that cache.
+    const look = (ask) => page.evaluate(ask).catch(() => false);
+    await until(() => look(() => window.isTheFirst && !document.querySelector("#login").hidden));
+    const all = () =>
+      document.body.textContent + document.forms.say.text.value + JSON.stringify(sessionStorage);
+    assert.doesNotMatch(await page.evaluate(all), /private/);
+  });
 
   await parent.test(
     "waiting posts outlast a reload and the token, and a sign-out an outage",

@@ -34,10 +34,11 @@ export function newDirectory() {
 
 export const button = (within, name) => within.getByRole("button", { name, exact: true });
 
-export async function launch(t, args = []) {
+export async function launch(t, args = [], options = {}) {
   const browser = await chromium.launch({
     executablePath: CHROMIUM,
     args: ["--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server", ...args],
+    ...options,
   });
   t.after(() => browser.close());
   return browser;

@@ -57,12 +57,23 @@ function connect() {
 // Does not reload the page, because the node that has served it may have died since.
 function endSession() {
   sessionStorage.removeItem("token");
+  beginAgain();
+}
+
+// Forgets what the page shows, and goes on with the session that the tab has now.
+function beginAgain() {
   visit.abort();
   client.close();
   client = connect();
   for (const part of ["#posts", "#waiting", "#users"]) $(part).replaceChildren();
   $("#say").reset();
-  showLogin();
+  showSession();
+}
+
+function showSession() {
+  if (!sessionStorage.token) showLogin();
+  else if (outbox.user) showChat();
+  else endSession(); // The tab does not know whose token it has.
 }
 
 // Makes the token worthless, also for other tabs. A reload goes on with that.
@@ -319,6 +330,11 @@ for (const part of [log, $("#posts"), $("#waiting")]) resizes.observe(part);
 
 if (sessionStorage.revoking)
   revoke(.../** @type {[string, string]} */ (JSON.parse(sessionStorage.revoking)));
-if (!sessionStorage.token) showLogin();
-else if (outbox.user) showChat();
-else endSession(); // The tab does not know whose token it has.
+showSession();
+
+// Back can wake this page as it was left, although a later page of the tab has signed out.
+window.onpageshow = ({ persisted }) => {
+  if (!persisted) return;
+  outbox.load();
+  beginAgain();
+};

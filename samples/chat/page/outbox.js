@@ -10,6 +10,10 @@ export class Outbox {
   posts = [];
 
   constructor() {
+    this.load();
+  }
+
+  load() {
     Object.assign(this, JSON.parse(sessionStorage.outbox ?? "{}"));
   }
 
