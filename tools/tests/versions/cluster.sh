@@ -49,6 +49,10 @@ status_has() { [[ $("$1/troupe" status --json 2>/dev/null) == *"$2"* ]]; }  # BI
 await_health() { await "a healthy cluster" status_has "$1" "\"healthy\":true,\"nodes_up\":$node_count,"; }
 keeper() { "$1/troupe-test-keeper" "$2" "$TROUPE_NODES" "${@:3}"; }  # BIN MODE ARGUMENT...
 has_dead_letter() { [[ $("$1/troupe" dead-letters show "Keeper/$2.failing") == *"always fails"* ]]; }
+is_patched() {  # BIN
+  [[ $("$1/troupe" find Keeper byTicks '{"ticks": 4711}' 2>/dev/null) == Keeper/patched &&
+    $("$1/troupe" show Keeper/patched) == *'"reason":"a test","before":{"ticks":0}'* ]]
+}
 
 fill() {  # BIN NAME
   keeper "$1" fill "$2"

@@ -29,7 +29,7 @@ interface Keeper extends(Bell) $Troupe.actor(state = "KeeperState") {
   approve @10 (id :Text, extra :UInt64) -> () $Troupe.signal;
 }
 
-struct KeeperState {
+struct KeeperState $Troupe.index(by = "ticks", order = "count") {
   count @0 :UInt64;
   text @1 :Text;
   ticks @2 :UInt64;

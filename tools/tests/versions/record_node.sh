@@ -14,6 +14,10 @@ await_health "$bin"
 # The data named "early" is in the record store and the full backup. That named "late" is only in
 # the write-ahead log and the backup of changes.
 fill "$bin" early
+"$bin/troupe" call Keeper/patched add >/dev/null
+version=$("$bin/troupe" show Keeper/patched | sed -n 's/^version: //p')
+USER=operator "$bin/troupe" patch Keeper/patched '{"ticks": 4711}' --version "$version" --reason "a test" >/dev/null
+await "the index" is_patched "$bin"
 first_log=$(find "$work/n1/log" -type f | sort | head -n 1)
 keeper "$bin" churn
 await "a checkpoint" test ! -e "$first_log"

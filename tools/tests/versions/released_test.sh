@@ -9,6 +9,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
 check_all() {
   check "$bin" early
   check "$bin" late
+  [[ $archive == */1.0.0-rc.1.* ]] || await "the index, and the record of the patch" is_patched "$bin"
   stop KILL n1
   rm -r "$work/n1"
 }
