@@ -63,7 +63,7 @@ troupe_test_node(troupe-test-teller SOURCES versions/teller.cc
 troupe_schema(troupe-test-teller versions/teller.capnp)
 if(PYTHON3)
   troupe_script_test(versions_released_cluster_test versions/released_cluster_test.sh
-    troupe troupe-test-teller)
+    troupe troupe-test-teller TIMEOUT 400)  # It takes 30 s for each release.
 endif()
 troupe_add_test(versions_patch_test COMMAND ${here}/versions/patch_test.sh)
 troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount)

@@ -168,7 +168,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   const ActorType& type_;
   const ActorId id_;  // The key is empty.
   kj::Own<OfObject> origin_;
-  UserCode code_;                            // Of the last call.
+  UserCode code_;  // Of the last call.
   bool spent_ = false;
   absl::Time idle_since_;
   ObjectMailbox mailbox_;

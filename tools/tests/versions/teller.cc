@@ -41,14 +41,8 @@ constexpr std::string_view kProviderHost = "provider.invalid";
 
 // No limit of time may pass while a recording gets older.
 constexpr absl::Duration kCentury = absl::Hours(100 * 365 * 24);
-constexpr troupe::RetryPolicy kPatiently = [] {
-  const auto patient = [](auto policy) {
-    // This file is also built with releases whose policy has no such member.
-    if constexpr (requires { policy.key_lifetime; }) policy.key_lifetime = kCentury;
-    return policy;
-  };
-  return patient(troupe::RetryPolicy{.pause_max = absl::Seconds(1), .give_up_after = kCentury});
-}();
+constexpr troupe::RetryPolicy kPatiently{
+    .pause_max = absl::Seconds(1), .give_up_after = kCentury, .key_lifetime = kCentury};
 constexpr troupe::TransactOptions kLongLocks{.limit = absl::Seconds(45),
                                              .deadline = absl::Minutes(2)};
 
@@ -146,7 +140,7 @@ class PurseActor final : public Purse::Actor, public troupe::WithReminders {
   }
 
   Task<void> Charge(int64_t cents) override {
-    auto request = Fetch(context(), Request("charge", context().key(), cents));
+    auto request = Fetch(context(), Request("charge", context().key(), cents), kPatiently);
     const troupe::WebAnswer answer = co_await request;
     RequireSuccess(answer);
     Transfer(cents);
