@@ -66,6 +66,19 @@ struct OffloadedJob {
   std::atomic<bool> has_begun = false;
 };
 
+// Names an awaited call by the call that has caused it, and by its place in the run. If it crashes
+// the node before the journal is safe, its caller runs again under another id (C26), and the
+// Quarantine recognizes it only by this (P8.4). Nodes at format level 1 go by its id.
+CallHeader WithDescent(CallHeader header, const ActorSelf& self, KeptState& kept) {
+  const uint64_t cause = kept.turn->code.occasion().call;
+  if (cause == 0 || self.worker.map().format_level == 1) return header;
+  auto& call = std::get<ActorCall>(header.id);
+  const Id128& run = kept.Frame().inbound;
+  const uint64_t place = HashOfCall({call.id.hi - run.hi, call.id.lo - run.lo});
+  call.descent = HashOfCall({cause + self.key_hash, place});
+  return header;
+}
+
 }  // namespace
 
 kj::Exception CallOrigins::Deactivated() {
@@ -482,7 +495,7 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
   const bool is_of_module = header.interface_id == kActivationInterface;
   auto answer = JournalOfRun().Call({.key = std::move(key),
-                                     .header = std::move(header),
+                                     .header = WithDescent(std::move(header), self_, kept_),
                                      .params = std::move(params),
                                      .deadline = DeadlineOf(options, self_.Now(), nullptr),
                                      .has_own_deadline = has_own_deadline,
@@ -745,7 +758,9 @@ inline void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   StepKey key = TakeStep(target, call.interface_id, call.method_id, call.params, call.options);
   self_.worker.memory().OnTaken(sizeof(Ask));
   const auto header = [&] {
-    return HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options);
+    return WithDescent(
+        HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options), self_,
+        kept_);
   };
   const auto keep = [&](CallHeader& change) {
     out.later = journal.Call({.key = key,

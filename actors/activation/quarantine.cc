@@ -59,13 +59,15 @@ UserCode CodeOfActor(Host& host, const ActorType& type, std::string key) {
 
 UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) {
   const auto* of_client = std::get_if<ClientCall>(&call.id);
-  const Id128 id = of_client != nullptr ? of_client->client : std::get<ActorCall>(call.id).id;
+  const auto* of_actor = std::get_if<ActorCall>(&call.id);
+  const Id128 id = of_client != nullptr ? of_client->client : of_actor->id;
   const uint64_t hash = HashOfCall(id) + (of_client ? of_client->sequence : 0);
   // A pool cannot be suspended, so its one-way calls fail like others.
-  const ActorCall* letter = ToldCall(call.id);
-  const bool told = letter != nullptr && !IsPoolKey(call.actor.key);
+  const bool is_of_pool = IsPoolKey(call.actor.key);
+  const bool told = ToldCall(call.id) != nullptr && !is_of_pool;
+  const uint64_t descent = of_actor == nullptr || is_of_pool ? 0 : of_actor->descent;
   const bool anonymous = method.read_only || (of_client != nullptr && call.by_actor);
-  return {method.name.c_str(), told && letter->descent != 0 ? letter->descent : hash,
+  return {method.name.c_str(), descent != 0 ? descent : hash,
           told        ? Caller::kNone
           : anonymous ? Caller::kAnonymous
                       : Caller::kKnown};

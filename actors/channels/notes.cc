@@ -86,7 +86,7 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
     bytes += actor.key;
   }
   return Letter({id.caller, header.actor, header.interface_id, header.method_id, params.words(),
-                 header.metadata, Letter::Kind::kAsk, 0, bytes});
+                 header.metadata, Letter::Kind::kAsk, id.descent, bytes});
 }
 
 ReplyNote ReplyNoteOf(const Letter& letter) {
