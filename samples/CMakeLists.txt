@@ -48,5 +48,6 @@ troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)
 
+set(TROUPE_TEST_LABEL samples)
 troupe_browser_test(chat_page_test tests/chat_page.test.mjs troupe-chat-node)
 troupe_browser_test(shop_page_test tests/shop_page.test.mjs troupe-shop)

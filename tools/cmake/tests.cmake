@@ -44,9 +44,13 @@ function(troupe_test_program name)
 endfunction()
 
 # troupe_add_test(name COMMAND ... [TIMEOUT seconds] [LABELS ...]): adds a command to ctest. The test
-# also gets the label TROUPE_TEST_LABEL: core, tools, or the name of a module.
+# also gets the label TROUPE_TEST_LABEL: core, tools, samples, or the name of a module. `./dev test all`
+# selects tests by their labels.
 function(troupe_add_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "COMMAND;LABELS" ${ARGN})
+  if(NOT TROUPE_TEST_LABEL)
+    message(FATAL_ERROR "${name} would never run: set TROUPE_TEST_LABEL in its folder")
+  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
