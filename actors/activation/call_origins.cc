@@ -9,6 +9,7 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/newer_calls.h"
+#include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
