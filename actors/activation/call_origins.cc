@@ -532,7 +532,8 @@ kj::Promise<Payload> CallOrigins::CallOutsideOfShards(StepKey&& key, CallHeader&
                                                       Payload params, const SendOptions& options) {
   const absl::Duration limit = std::min(options.TimeLimit(), kDeadlineMax);
   auto attempt = [this, header = std::move(header), params = std::move(params), limit]() mutable {
-    // A pool passes the id of its call on to services outside, so a replay must pass the same data.
+    // If the pool crashes its node, the Quarantine knows the call by its id, so a replay keeps
+    // that.
     if (IsPoolKey(header.actor.key)) {
       JournalOfRun().Share();
       kept_.MarkDirty();
